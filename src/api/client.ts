@@ -6,7 +6,7 @@
 import { mapped } from '../base/async/mapped.ts'
 import type { AbortOptions } from '../base/component.ts'
 import type { Json, JsonObject } from '../base/encoding/go/json.ts'
-import { asText, parseJson } from '../base/encoding/go/json.ts'
+import { asText } from '../base/encoding/go/json.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
 import type { RetainedCopy } from '../cluster/tracker/tracker.ts'
 import type { RemoveOptions } from '../cluster/types.ts'
@@ -47,6 +47,7 @@ import { named } from './client/named.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import type { ClientOptions } from './client/request-sender.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
+import { sharedEventsOf } from './client/shared-events.ts'
 import { type TokenClient, tokenClient } from './client/tokens.ts'
 import { untilSafe } from './client/verdict.ts'
 import type { KindOf, WaitOptions } from './client/wait.ts'
@@ -58,7 +59,6 @@ import { replicationApi } from './definitions/replication.ts'
 import { hasStatus } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, repoGcFromJson } from './json/cluster.ts'
-import { eventFromJson } from './json/events.ts'
 import { addressesOf, cidOf, withCid, withPeerId } from './json/ids.ts'
 import { alertFromJson, metricFromJson } from './json/metric.ts'
 import { peerInfoFromJson } from './json/peer.ts'
@@ -401,13 +401,11 @@ export class ClusterClient {
   }
   /**
    * Streams the peer's live events, optionally filtered. The stream ends when the connection closes. The caller should
-   * then reload any state that it derives from the events, and subscribe again.
+   * then reload any state that it derives from the events, and subscribe again. All subscriptions and watches of this
+   * client share one connection.
    */
   async *events (request?: EventsRequest & AbortOptions): AsyncGenerator<ApiEvent> {
-    for await (const { type, data } of this.json.events(request)) {
-      const event = eventFromJson(type, parseJson(data))
-      if (event !== undefined) yield event
-    }
+    yield* sharedEventsOf(this.json).events(request)
   }
 
   /** Requests a token that can be used instead of this client's credentials. */

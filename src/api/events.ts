@@ -37,3 +37,16 @@ export const eventTypes = [
 ] as const satisfies ReadonlyArray<ApiEvent['type']>
 
 export const isEventType = (text: string): text is ApiEvent['type'] => eventTypes.some((type) => type === text)
+
+/** The number of events that wait for a slow reader. On overflow, they are replaced by `events:dropped`. */
+export const maxWaitingEvents = 10_000
+
+/** The comments with which a stream begins and ends. The first comment also has a space and the ID of the peer. */
+export const streamComments = {
+  /** Begins a new stream. */
+  connected: 'connected',
+  /** Begins a stream that has every event after the last one of the stream that it replaces. */
+  continued: 'continued',
+  /** Ends a stream that another has replaced. */
+  replaced: 'replaced'
+} as const

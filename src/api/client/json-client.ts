@@ -18,7 +18,7 @@ import { peersApi } from '../definitions/peers.ts'
 import { raftApi } from '../definitions/raft.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import type { SentEvent } from '../http/sse.ts'
-import { sentEvents } from '../http/sse.ts'
+import { commentType, sentEvents } from '../http/sse.ts'
 import { statusLineType } from '../http/stream.ts'
 import type { RaftJson } from '../json/raft.ts'
 import { type AddInput, entriesOf } from './add-input.ts'
@@ -301,11 +301,17 @@ export class JsonClient {
   ): Promise<JsonObject> {
     return await this.#requests.value(...requestOf(peersApi.invite, { role, secret: `${secret}` }), options)
   }
-  /** Yields server-sent events until the peer closes the stream. */
+  /** Yields server-sent events until the peer closes the stream. Each call opens a connection of its own. */
   async *events ({ signal, ...wanted }: AbortOptions & EventsRequest = {}): AsyncGenerator<SentEvent> {
+    for await (const event of this.eventStream(eventsQuery(wanted), { signal })) {
+      if (event.type !== commentType) yield event
+    }
+  }
+  /** Yields the events and the comments of a new stream. @internal */
+  async *eventStream (query: URLSearchParams, { signal }: AbortOptions): AsyncGenerator<SentEvent> {
     const response = await this.requestBytes(...requestOf(healthApi.events), {
       signal,
-      query: eventsQuery(wanted),
+      query,
       headers: { Accept: 'text/event-stream' }
     })
     try {

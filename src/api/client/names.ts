@@ -4,7 +4,7 @@ import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
-import type { Names, NameSource, PublishOptions, PublishResult } from '../../content/versions/names.ts'
+import type { Names, NameSource, NameState, PublishOptions, PublishResult } from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
@@ -61,15 +61,25 @@ function probeOf (
   return isLarge ? { size: body.size, call: { headers, body: body.slice(0, probeLength) } } : undefined
 }
 
+/** Returns undefined if the name has no version. With `heads`, the server may omit the replaced versions. */
+export async function getName (
+  client: JsonClient,
+  name: string,
+  { heads, signal }: AbortOptions & { readonly heads?: true } = {}
+): Promise<NameState | undefined> {
+  return await clientOf(namesApi, client, { signal }).nameGet({ name: parseName(name), heads }).catch(
+    (error: unknown) => {
+      if (errorCodeOf(error) === 'name_not_found') return undefined
+      throw error
+    }
+  )
+}
+
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
   return {
     list: (options) => routes(options).names({ prefix: options?.prefix }),
-    get: async (name, options) =>
-      await routes(options).nameGet({ name: parseName(name) }).catch((error: unknown) => {
-        if (errorCodeOf(error) === 'name_not_found') return undefined
-        throw error
-      }),
+    get: async (name, options) => await getName(client, name, { signal: options?.signal }),
     publish: async (name, source, { signal, onUpload, ...options } = {}) => {
       const input = {
         ...options,

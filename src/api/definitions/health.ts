@@ -132,6 +132,12 @@ export const healthApi = define({
         'peers',
         'only send events about these comma-separated peer IDs. Events without a peer (pin:added and pin:removed) are then omitted. Status and progress events count as events about the peer that serves the request',
         text.doc
+      ),
+      inQuery('stream', 'a random ID, with which a later request can replace this stream', text.doc),
+      inQuery(
+        'replaces',
+        'the ID of an open stream. That stream ends with the comment `replaced`, and this one begins with `continued`. No event is lost or repeated between them',
+        text.doc
       )
     ],
     answers: {

@@ -28,6 +28,7 @@ export const namesApi = define({
     lines: struct({ ...heads, versionCount: integer })
   }).about({ summary: 'List the names', returns: 'each name with its current version and its conflicts' }),
   nameGet: route('GET', '/names/:name', ['read'], {
+    query: { heads: flag.about('list only the current version and its conflicts in `versions`') },
     response: struct({ ...heads, versions: listOf(versionJson).about('newest first') }),
     noStore: true
   }).about({

@@ -14,10 +14,13 @@ const encoder = new TextEncoder()
 /** Encodes one event. The data must not contain line breaks, which holds for compact JSON. */
 export const encodeSentEvent = ({ type, data }: SentEvent): Uint8Array =>
   encoder.encode(`event: ${type}\ndata: ${data}\n\n`)
-/** Encodes a comment line, which clients ignore. Used as a keep-alive. */
+/** Encodes a comment line, which an `EventSource` ignores. */
 export const encodeComment = (text: string): Uint8Array => encoder.encode(`: ${text}\n\n`)
 
-/** Yields events as they arrive. Throws DecodeError if an event exceeds the size limit. */
+/** The `type` with which `sentEvents` yields a comment. No event has an empty type. */
+export const commentType = ''
+
+/** Yields events and comments as they arrive. Throws DecodeError if an event exceeds the size limit. */
 export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenerator<SentEvent> {
   const decoder = new TextDecoder()
   /**
@@ -49,9 +52,9 @@ export async function* sentEvents (body: AsyncIterable<Uint8Array>): AsyncGenera
       }
       size += line.length
       const colon = line.indexOf(':')
-      if (colon === 0) continue
       const [field, value] = colon < 0 ? [line, ''] : [line.slice(0, colon), line.slice(colon + 1).replace(/^ /, '')]
-      if (field === 'event') type = value
+      if (field === '') yield { type: commentType, data: value }
+      else if (field === 'event') type = value
       else if (field === 'data') data.push(value)
     }
     held = [rest.slice(from)]

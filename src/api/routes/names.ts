@@ -4,6 +4,7 @@ import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
+import { headsOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, nameNotFound, type Names, type NameSource } from '../../content/versions/names.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import { isUploadToken } from '../auth/scopes.ts'
@@ -91,10 +92,10 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
 /** Creates the name routes that servers and tabs share. `namesOf` returns the `Names` implementation to use. */
 export const nameRoutesFor = (namesOf: NamesOf): readonly RestRoute[] => [
   handle(namesApi.names, ({ request: { signal } }, { prefix }, names) => names.list({ prefix, signal }), namesOf),
-  handle(namesApi.nameGet, async ({ request: { signal } }, { name }, names) => {
+  handle(namesApi.nameGet, async ({ request: { signal } }, { name, heads }, names) => {
     const state = await names.get(name, { signal })
     if (state === undefined) throw nameNotFound(name)
-    return state
+    return heads === true ? { ...state, versions: headsOf(state) } : state
   }, namesOf),
   publishRoute(namesOf),
   handle(

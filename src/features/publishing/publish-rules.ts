@@ -68,7 +68,7 @@ export function checkLimits ({ name, current, versions }: NameState, size: numbe
     throw new CodedError(
       `${
         JSON.stringify(name)
-      } has reached the limit of ${maxVersions} versions. Wait until old versions are removed, or remove some and lower keep-for`,
+      } has reached the limit of ${maxVersions} versions. A replaced version stays for at least an hour by default. Publish less often, or remove some versions and lower keep-for`,
       { errorCode: 'too_many_versions' }
     )
   }

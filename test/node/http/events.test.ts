@@ -64,8 +64,9 @@ test('delivers events to many clients without a listener leak warning', async ()
   onTestFinished(() => {
     process.off('warning', onWarning)
   })
-  const { cluster, client } = await serve()
+  const { cluster, port } = await serve()
   const seen = Array.from({ length: 12 }, async () => {
+    const client = new ClusterClient({ url: `http://127.0.0.1:${port}` })
     for await (const { type } of client.events({ types: ['peer:connected'] })) return type
   })
   await vi.waitFor(() => {

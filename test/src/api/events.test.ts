@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import type { ApiEvent, EventsRequest } from '../../../src/api/client.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
-import { encodeComment, encodeSentEvent, sentEvents } from '../../../src/api/http/sse.ts'
+import { commentType, encodeComment, encodeSentEvent, sentEvents } from '../../../src/api/http/sse.ts'
 import { ManualClock } from '../../contract/values.ts'
 import { sleep } from '../../contract/waiting.ts'
 import { alpha, beta, MemoryCluster } from './memory-cluster.ts'
@@ -256,7 +256,7 @@ describe('events', () => {
 })
 
 describe('server-sent events', () => {
-  it('round-trips events across arbitrary chunk boundaries', async () => {
+  it('round-trips events and comments across arbitrary chunk boundaries', async () => {
     const event = fc.record({
       type: fc.stringMatching(/^[a-z:]{1,12}$/),
       data: fc.string().filter((text) => !/[\r\n]/.test(text))
@@ -270,7 +270,7 @@ describe('server-sent events', () => {
         }
         const read = []
         for await (const each of sentEvents(cut())) read.push(each)
-        expect(read).toEqual(events)
+        expect(read).toEqual(events.flatMap((each) => [{ type: commentType, data: 'x' }, each]))
       })
     )
   })

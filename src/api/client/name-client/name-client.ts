@@ -6,7 +6,8 @@ import { type ContentOptions, fileOf } from '../content.ts'
 import { escapedPath, type JsonClient } from '../json-client.ts'
 import { blobOf } from '../media/blobs.ts'
 import { inertTypeOf } from '../media/media-type.ts'
-import { nameCalls, type PublishCallOptions } from '../names.ts'
+import { getName, nameCalls, type PublishCallOptions } from '../names.ts'
+import { sharedEventsOf } from '../shared-events.ts'
 import { type NameContent, sourceOf } from './content.ts'
 import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
 import { type WatchComponents, watchName } from './watch.ts'
@@ -54,7 +55,9 @@ export function nameClient (
   { clock = systemClock, isStopped, isSyncing, readsByName = false }: NameClientOptions = {}
 ): NameClient {
   const calls = nameCalls(client.json)
-  const components = { client: client.json, calls, clock, isStopped, isSyncing }
+  const readHeads = async (name: string, options: AbortOptions) =>
+    await getName(client.json, name, { ...options, heads: true })
+  const components = { events: sharedEventsOf(client.json), calls, readHeads, clock, isStopped, isSyncing }
   const updating = new KeyedLock()
   return {
     ...calls,

@@ -1,9 +1,14 @@
 /** Changes a name based on its current content, without losing concurrent changes. */
-import type { Clock } from '../../../base/component.ts'
+import type { AbortOptions, Clock } from '../../../base/component.ts'
 import { errorText } from '../../../base/component.ts'
 import { errorCodeOf } from '../../../base/error-codes.ts'
 import { headsOf } from '../../../content/versions/history.ts'
-import { HeadsChangedError, type NameVersion, type PublishResult } from '../../../content/versions/names.ts'
+import {
+  HeadsChangedError,
+  type NameHeads,
+  type NameVersion,
+  type PublishResult
+} from '../../../content/versions/names.ts'
 import { ApiError } from '../../errors.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
 import { newRequestId } from '../request-id.ts'
@@ -16,6 +21,12 @@ import { type NameContent, sourceOf } from './content.ts'
 export type NameUpdater = (heads: readonly NameVersion[]) => NameContent | Promise<NameContent>
 
 export type NameUpdateOptions = Omit<PublishCallOptions, 'replaces' | 'request' | 'attempt'>
+
+interface UpdateComponents {
+  readonly calls: Pick<NameCalls, 'get' | 'publish'>
+  readonly clock: Clock
+  readonly readHeads: (name: string, options: AbortOptions) => Promise<NameHeads | undefined>
+}
 
 const maxAttempts = 10
 /** How many times `findResult` polls for the published version after a lost response, and the interval in ms. */
@@ -30,7 +41,7 @@ const isOutcomeUnknown = (error: unknown): boolean =>
   || (error instanceof ApiError && (error.code === 0 || (error.code > 501 && error.errorCode === undefined)))
 
 export async function updateName (
-  { calls, clock }: { readonly calls: Pick<NameCalls, 'get' | 'publish'>, readonly clock: Clock },
+  { calls, clock, readHeads }: UpdateComponents,
   name: string,
   updater: NameUpdater,
   options: NameUpdateOptions = {}
@@ -55,7 +66,7 @@ export async function updateName (
     })
   }
 
-  let heads = headsOf(await calls.get(name, { signal }))
+  let heads = headsOf(await readHeads(name, { signal }))
   for (let attempt = 1;; attempt++) {
     const replaces = heads.map(({ cid }) => cid)
     const source = await sourceOf(await updater(heads))

@@ -1,19 +1,16 @@
-/** Follows the state of a name through the peer's event stream. */
+/** Follows the state of a name: reads it once for each connection, and then applies the events of the pinset to it. */
 import { backoffTime } from '../../../base/async/backoff.ts'
-import { abortWith, startTimer } from '../../../base/async/signals.ts'
 import type { AbortOptions, Clock } from '../../../base/component.ts'
-import { parseJson } from '../../../base/encoding/go/json.ts'
-import type { NameState } from '../../../content/versions/names.ts'
+import { stateOf } from '../../../content/versions/history.ts'
+import type { NameState, NameVersion } from '../../../content/versions/names.ts'
+import { hasUnknownFormat, versionOf } from '../../../content/versions/record.ts'
 import { parseName, versionPrefix } from '../../../content/versions/syntax.ts'
-import { isShared } from '../../../model/pin/sharing.ts'
 import { ApiError } from '../../errors.ts'
-import { encodeSentEvent, type SentEvent, sentEvents } from '../../http/sse.ts'
-import { eventFromJson } from '../../json/events.ts'
-import type { JsonClient } from '../json-client.ts'
 import type { NameCalls } from '../names.ts'
+import type { Notice, SharedEvents } from '../shared-events.ts'
 
 export interface WatchComponents {
-  readonly client: JsonClient
+  readonly events: SharedEvents
   readonly calls: NameCalls
   readonly clock: Clock
   /** Returns true if the peer runs in this program and has stopped, so that reconnecting is pointless. */
@@ -22,54 +19,46 @@ export interface WatchComponents {
   readonly isSyncing?: ((options: AbortOptions) => Promise<boolean>) | undefined
 }
 
-/** The time in ms after which a silent event stream is aborted. By then, it has missed three keep-alive messages. */
-const idleTimeout = 50_000
 /** The interval in ms at which the name is read while the peer is syncing. */
 const pollInterval = 1000
 
-/**
- * Yields the bytes of the event stream. Once the subscription is active, a synthetic event is yielded first, which
- * makes the caller read the name's state. The state is thus read only after subscribing, so no change is missed.
- */
-async function* subscribe (
-  { client, clock, isSyncing }: WatchComponents,
-  options: AbortOptions
-): AsyncGenerator<Uint8Array> {
-  const connection = new AbortController()
-  const unlink = abortWith(connection, options.signal)
-  const watchdog = () => startTimer(clock, idleTimeout, () => connection.abort(new ApiError(0, 'the server is silent')))
-  let stopTimer = watchdog()
-  try {
-    const { body } = await client.requestBytes('GET', '/events?types=pin:added,pin:removed', connection)
-    let mustRead = true
-    for await (const chunk of body) {
-      stopTimer()
-      while (mustRead) {
-        mustRead = await isSyncing?.(options) === true
-        yield encodeSentEvent({ type: 'events:dropped', data: '0' })
-        if (mustRead) await clock.sleep(pollInterval, options)
-      }
-      yield chunk
-      stopTimer = watchdog()
-    }
-  } finally {
-    stopTimer()
-    unlink()
-    connection.abort()
-  }
+/** The versions of a name, by CID. */
+type Versions = Map<string, NameVersion>
+
+/** Applies a notice to the versions of a name. Returns `unknown` if the name must be read again. */
+function apply (name: string, versions: Versions, notice: Notice): 'changed' | 'unchanged' | 'unknown' {
+  const remove = (cid: string) => versions.delete(cid) ? 'changed' : 'unchanged'
+  if (notice.type === 'pin:removed') return remove(notice.data)
+  if (notice.type !== 'pin:added') return 'unknown'
+  const pin = notice.data
+  const isOfName = pin.name === versionPrefix + name
+  if (isOfName && hasUnknownFormat(pin)) return 'unknown'
+  // A pin stops being a version if it is replaced by a direct pin, or by one with another name or without its record.
+  const version = isOfName && pin.maxDepth < 0 ? versionOf(pin) : undefined
+  if (version === undefined) return remove(pin.cid.toString())
+  versions.set(version.cid, version)
+  return 'changed'
 }
 
-/**
- * Returns true if an event may change the state of the name. Returns false if the event concerns an unrelated pin, or
- * if `state` already reflects it.
- */
-function mayChange (name: string, state: NameState | undefined, { type, data }: SentEvent): boolean {
-  const event = eventFromJson(type, parseJson(data))
-  const find = (cid: string) => state?.versions.find((version) => version.cid === cid)
-  if (event?.type === 'pin:removed') return find(event.data) !== undefined
-  if (event?.type !== 'pin:added') return true
-  const known = find(event.data.cid.toString())
-  return event.data.name === versionPrefix + name ? known?.shared !== isShared(event.data) : known !== undefined
+/** Yields the state of a name whenever it may have changed, until the connection closes. */
+async function* follow (
+  { events, calls, clock, isSyncing }: WatchComponents,
+  name: string,
+  options: AbortOptions
+): AsyncGenerator<NameState | undefined> {
+  // The name is first read after the subscription has begun, so that no change is missed.
+  let versions: Versions | undefined
+  for await (const notices of events.notices({ types: ['pin:added', 'pin:removed'], signal: options.signal })) {
+    const outcomes = notices.map((notice) => apply(name, versions ?? new Map(), notice))
+    for (let mustRead = outcomes.includes('unknown'); mustRead;) {
+      mustRead = await isSyncing?.(options) === true
+      const state = await calls.get(name, options)
+      versions = new Map(state?.versions.map((version) => [version.cid, version]))
+      yield state
+      if (mustRead) await clock.sleep(pollInterval, options)
+    }
+    if (versions !== undefined && outcomes.includes('changed')) yield stateOf([...versions.values()])
+  }
 }
 
 export async function* watchName (
@@ -77,19 +66,17 @@ export async function* watchName (
   given: string,
   options: AbortOptions = {}
 ): AsyncGenerator<NameState | undefined, void> {
-  const { calls, clock, isStopped } = components
+  const { clock, isStopped } = components
   const name = parseName(given)
-  let state: NameState | undefined
   let hasConnected = false
   for (let failures = 1;; failures++) {
     try {
       let yielded: string | undefined
-      for await (const event of sentEvents(subscribe(components, options))) {
-        if (!mayChange(name, state, event)) continue
-        state = await calls.get(name, options)
+      for await (const state of follow(components, name, options)) {
         hasConnected = true
         failures = 1
-        const text = JSON.stringify(state ?? null)
+        // The CID of a version determines all of its fields except `shared`.
+        const text = state?.versions.map(({ cid, shared }) => `${cid} ${shared}`).join() ?? ''
         if (text !== yielded) yield state
         yielded = text
       }

@@ -55,7 +55,8 @@ async function simulate (
     }
     for (let count = 1; unfinished > 0 && starved === 0; count++) {
       const item = `${writer}.${count}`
-      await updateName({ calls: { get: async () => known(), publish }, clock }, name, (heads) => ({
+      const get = async () => known()
+      await updateName({ calls: { get, publish }, readHeads: get, clock }, name, (heads) => ({
         kind: 'path',
         path: [...itemsOf(heads), item].join(' ')
       })).then(() => appended.push(item), () => starved++)
