@@ -2,6 +2,7 @@
 import { backupRoutes } from '../src/api/routes/backup.ts'
 import { editingRoutes } from '../src/api/routes/editing.ts'
 import { nameRoutes } from '../src/api/routes/names.ts'
+import type { RestRoute } from '../src/api/routes/route.ts'
 import type { AbortOptions } from '../src/base/component.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import type { ClusterPeer } from '../src/cluster/peer.ts'
@@ -30,6 +31,8 @@ export interface RunningPeer extends ServedApis {
   readonly embedded: HeliaBackend | undefined
   readonly live: LiveConfig
   readonly signer: ListSigner
+  /** The routes of features that callers in this process can use. */
+  readonly localRoutes: readonly RestRoute[]
   readonly stop: () => Promise<void>
 }
 
@@ -87,7 +90,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const { peer, transport, ipfs: { connector } } = server
     const embedded = connector instanceof HeliaConnector ? connector.backend : undefined
     const { signer } = prepared.access
-    return { peer, transport, embedded, live: settings.live, signer, ...apis, stop: async () => await stack.stop() }
+    const stop = async (): Promise<void> => await stack.stop()
+    return { peer, transport, embedded, live: settings.live, signer, localRoutes: access.localRoutes, ...apis, stop }
   } catch (error) {
     const log = options.logger.forComponent('service')
     await stack.stop().catch((failure: unknown) => log.error('failed to clean up after a failed start', failure))

@@ -7,6 +7,12 @@ export { createNodePeer } from './peer.ts'
 export type { NodeAddOptions, NodePeer, NodePeerOptions } from './node-peer.ts'
 export { RevokedError } from '../src/api/peer/peer-api.ts'
 export type * from '../src/api/peer/public-types.ts'
+export type {
+  InvitationClient,
+  InvitationOptions,
+  InvitationSummary,
+  NewInvitation
+} from '../src/api/client/invitations.ts'
 export { FolderLockedError } from './folder/lock.ts'
 export { createLogger } from './observations/logger.ts'
 export type { LoggerOptions, NodeLogger } from './observations/logger.ts'

@@ -1,6 +1,7 @@
 /** The public interface of a server in Node.js, exported from `pinswarm/node`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { AddInput } from '../src/api/client/add-input.ts'
+import type { InvitationClient } from '../src/api/client/invitations.ts'
 import type { PeerAddOptions, PeerApi } from '../src/api/peer/peer-api.ts'
 import type { AbortOptions, ComponentLogger } from '../src/base/component.ts'
 import type { Allocator } from '../src/cluster/allocator/allocator.ts'
@@ -68,6 +69,8 @@ export interface NodePeer extends PeerApi<ClusterEvents> {
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
   /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
   readonly cluster: Cluster
+  /** Creates, lists and cancels invitations. This works without the REST API. */
+  readonly invitations: InvitationClient
   /** Returns the addresses at which other peers reach this one, each ending in /p2p/<peer ID>. */
   readonly addresses: () => readonly Multiaddr[]
   /** Returns the multiaddrs of the REST API, or an empty list if it is disabled. */

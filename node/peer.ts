@@ -5,6 +5,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { ClusterClient, localTransport } from '../src/api/client.ts'
 import { type AddInput, entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
+import { invitationClient } from '../src/api/client/invitations.ts'
 import { nameClient } from '../src/api/client/name-client/name-client.ts'
 import type { Content } from '../src/api/multipart/writer.ts'
 import { AddedRoots } from '../src/api/peer/added-roots.ts'
@@ -140,6 +141,7 @@ class ServerPeer implements NodePeer {
     isStopped: () => this.#lifecycle.isStopped,
     isSyncing: async (options) => await isSyncing(this.#client, options)
   })
+  readonly invitations = invitationClient(this.#client.json)
 
   constructor ({ config, ...parts }: Components) {
     this.#config = config

@@ -34,9 +34,13 @@ export class ServerRun implements Startable {
   /** The API for callers in this process. It is created on first use. */
   get api (): Api {
     if (this.running === undefined || this.#tasks.signal.aborted) throw new Error('the peer has stopped')
-    const { peer, peer: { replication } } = this.running
+    const { peer, peer: { replication }, localRoutes } = this.running
     return this.#api ??= createLocalApi(peer, {
-      routes: [...nameRoutes, ...replication === undefined ? [] : inventoryRoutes(replication.inventory)]
+      routes: [
+        ...nameRoutes,
+        ...localRoutes,
+        ...replication === undefined ? [] : inventoryRoutes(replication.inventory)
+      ]
     })
   }
 

@@ -1,5 +1,5 @@
 /** Attaches access control to a server: the member list, invitations and the join page. */
-import type { Invitation } from '../../../src/api/routes/route.ts'
+import type { Invitation, RestRoute } from '../../../src/api/routes/route.ts'
 import type { Store } from '../../../src/base/store/store.ts'
 import { ListEnforcer } from '../../../src/features/access/enforcer.ts'
 import type { ListManager } from '../../../src/features/access/list-manager.ts'
@@ -21,6 +21,8 @@ import { serverMembership } from './server-membership.ts'
 
 export interface Access extends Feature {
   readonly joinPage: JoinPage
+  /** The subset of `routes` that callers in this process can use too. */
+  readonly localRoutes: readonly RestRoute[]
   /** Returns the data for a join link that contains the cluster secret. Used by `GET /invite`. */
   readonly secretInvitation: () => Promise<Invitation>
 }
@@ -66,11 +68,13 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
     const joinPage = new JoinPage({ ...options, peerId, upgrade: inlet.upgrade })
     const settings = async (): Promise<Invitation> =>
       joinPage.complete(await resolvedInvitation(config(), peerId, transport.addresses()))
+    const localRoutes = invitations.routes(settings)
     return {
       joinPage,
+      localRoutes,
       secretInvitation: async () => await invitations.withSecret(settings),
       services: [joinPage, ...membership.services, sightings.watching(peer)],
-      routes: [...joinPageRoutes(joinPage, file, config), ...invitations.routes(settings), ...membership.routes],
+      routes: [...joinPageRoutes(joinPage, file, config), ...localRoutes, ...membership.routes],
       problems: membership.problems
     }
   }
