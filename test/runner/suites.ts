@@ -131,7 +131,7 @@ const mainFlows = [
   'e2e/dashboard/{access,remote,tab}',
   'e2e/tabs/{old-browsers,tab-and-node,tab-and-tab,watches,web-app}',
   'e2e/tabs/{first-sync,frozen-tab,full-tab,membership,tab-life}',
-  'e2e/{origins/*,examples/library}'
+  'e2e/{origins/*,examples/library,examples/shared-notes}'
 ]
 /** Playwright tests that keep all cores busy. */
 const crowds = ['e2e/tabs/{many-tabs,tab-and-go}']
