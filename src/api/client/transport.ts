@@ -3,6 +3,7 @@ import { chunksOf } from '../../base/async/stream-chunks.ts'
 import type { Api } from '../api.ts'
 import type { ApiResponse, HeaderList } from '../http/response.ts'
 import { toStream } from '../http/response.ts'
+import { withCorsHint } from './browser/cors.ts'
 import { sendWithXhr } from './browser/xhr.ts'
 
 export interface ClientRequest {
@@ -41,7 +42,9 @@ export const webTransport = (fetchLike?: typeof fetch): Transport => {
       signal,
       ...body === undefined ? {} : isStream ? { body: toStream(body), duplex: 'half' } : { body }
     }
-    const response = await send(url, init)
+    const response = await send(url, init).catch((error: unknown) => {
+      throw withCorsHint(error, url)
+    })
     return { status: response.status, header: (name) => response.headers.get(name), body: chunksOf(response.body) }
   }
 }

@@ -47,6 +47,23 @@ test('a cross-origin page cannot pin or add unless CORS allows its origin', asyn
   expect(await ctl(closed, 'pin', 'ls')).toBe('')
   await send([`${open.base}/pins/${cid}`])
   expect(await ctl(open, 'pin', 'ls')).toContain(cid)
+
+  // The client sends the first request with fetch, and the upload with XMLHttpRequest.
+  const errorsOf = async (base: string): Promise<readonly string[]> =>
+    await page.evaluate(async (url) => {
+      const client = new lab.ClusterClient({ url })
+      const calls = [client.id(), client.names.publish('a', new Blob(['a']).stream())]
+      return await Promise.all(calls.map(async (call) => await call.then(() => '', String)))
+    }, base)
+  expect(await errorsOf(open.base)).toEqual(['', ''])
+  const origin = `http://other.localhost:${new URL(site.url).port}`
+  await page.goto(`${origin}/lab/`)
+  const blocked = expect.stringContaining(`Add "${origin}" to cors_allowed_origins`)
+  expect(await errorsOf(open.base)).toEqual([blocked, blocked])
+  await page.route(`${origin}/api/**`, async (route) => await route.abort())
+  for (const base of [`${origin}/api`, '/api']) {
+    expect(await errorsOf(base)).toEqual([expect.stringMatching(/to fetch$/), expect.stringMatching(/not be sent$/)])
+  }
 })
 
 test('a page of another site can neither list, read nor embed files, and a local page can', async ({ page, cluster, site }) => {

@@ -6,6 +6,7 @@ import { onAbort } from '../../../base/async/signals.ts'
 import { chunksOf } from '../../../base/async/stream-chunks.ts'
 import { CountedBody } from '../counted-body.ts'
 import { blobOf } from '../media/blobs.ts'
+import { withCorsHint } from './cors.ts'
 
 interface XhrRequest {
   readonly method: string
@@ -28,6 +29,7 @@ export async function sendWithXhr ({ method, url, headers, signal }: XhrRequest,
   const encoder = new TextEncoder()
   const { promise: opened, resolve, reject } = Promise.withResolvers<undefined>()
   let read = 0
+  let hasSent = false
   const forward = (): void => {
     const text = request.responseText
     if (text.length > read) void writer.write(encoder.encode(text.slice(read))).catch(() => {})
@@ -40,7 +42,10 @@ export async function sendWithXhr ({ method, url, headers, signal }: XhrRequest,
   const removeListener = onAbort(signal, () => {
     request.abort()
   })
-  request.upload.addEventListener('progress', ({ loaded }) => onUpload?.(loaded, content.size))
+  request.upload.addEventListener('progress', ({ loaded }) => {
+    hasSent ||= loaded > 0
+    onUpload?.(loaded, content.size)
+  })
   request.addEventListener('readystatechange', () => {
     if (request.readyState === XMLHttpRequest.HEADERS_RECEIVED) resolve(undefined)
   })
@@ -50,7 +55,9 @@ export async function sendWithXhr ({ method, url, headers, signal }: XhrRequest,
     void writer.close().catch(() => {})
   })
   request.addEventListener('error', () => {
-    fail(new TypeError('the connection was interrupted'))
+    // The browser sends the body only after the server has allowed the page's origin.
+    if (hasSent) fail(new TypeError('the connection was interrupted'))
+    else fail(withCorsHint(new TypeError('the request could not be sent'), url))
   })
   request.addEventListener('abort', () => {
     fail(signal.reason)
