@@ -27,6 +27,13 @@ export interface ClientResponse {
 export type Transport = (request: ClientRequest) => Promise<ClientResponse>
 
 /**
+ * Returns the options of fetch for a body that is a stream. Without `redirect` and `window`, Node.js keeps a copy of the
+ * whole body in memory, although it never sends a stream a second time.
+ */
+const streamInit = (body: AsyncIterable<Uint8Array>) =>
+  ({ body: toStream(body), duplex: 'half', redirect: 'error', window: null }) as const
+
+/**
  * Creates a transport based on fetch. It cannot read trailers. In a browser, an upload that reports its progress or
  * contains a stream is sent with XMLHttpRequest, unless `fetchLike` replaces fetch.
  */
@@ -36,12 +43,7 @@ export const webTransport = (fetchLike?: typeof fetch): Transport => {
     const { method, url, headers, body, signal } = request
     const isStream = typeof body === 'object' && !(body instanceof Blob)
     if (isStream && fetchLike === undefined && 'XMLHttpRequest' in globalThis) return await sendWithXhr(request, body)
-    const init = {
-      method,
-      headers,
-      signal,
-      ...body === undefined ? {} : isStream ? { body: toStream(body), duplex: 'half' } : { body }
-    }
+    const init = { method, headers, signal, ...body === undefined ? {} : isStream ? streamInit(body) : { body } }
     const response = await send(url, init).catch((error: unknown) => {
       throw withCorsHint(error, url)
     })
