@@ -7,6 +7,8 @@ import { ClusterClient, localTransport } from '../src/api/client.ts'
 import { type AddInput, entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
 import { invitationClient } from '../src/api/client/invitations.ts'
 import { nameClient } from '../src/api/client/name-client/name-client.ts'
+import { yieldWithStreams } from '../src/api/client/streams/upload-streams.ts'
+import type { UploadEntries } from '../src/api/client/upload.ts'
 import type { Content } from '../src/api/multipart/writer.ts'
 import { AddedRoots } from '../src/api/peer/added-roots.ts'
 import { fileUrl } from '../src/api/peer/file-url.ts'
@@ -116,8 +118,8 @@ async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
 }
 
 /** Converts the content of each file to the stream that the adder needs. */
-async function* withStreams (entries: ReturnType<typeof entriesOf>): AsyncGenerator<AddEntry> {
-  for await (const entry of await entries) {
+async function* addEntriesOf (entries: UploadEntries): AsyncGenerator<AddEntry> {
+  for await (const entry of entries) {
     yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry
   }
 }
@@ -290,7 +292,7 @@ class ServerPeer implements NodePeer {
 
   add (input: AddInput, options: NodeAddOptions = {}): AsyncIterable<Added> {
     return warnIfOnlyAwaited(
-      this.#add(withStreams(entriesOf(input)), options),
+      yieldWithStreams(entriesOf(input), options, (entries) => this.#add(addEntriesOf(entries), options)),
       (message) => process.emitWarning(message)
     )
   }

@@ -43,6 +43,8 @@ const root = join(import.meta.dirname, '..')
 const folder = await mkdtemp(join(tmpdir(), 'pinswarm-package-'))
 
 const consumerSource = `
+import { createReadStream } from 'node:fs'
+import { Readable } from 'node:stream'
 import { createNodePeer } from 'pinswarm/node'
 import type { NodePeer } from 'pinswarm/node'
 import { ClusterClient } from 'pinswarm/client'
@@ -57,6 +59,20 @@ export async function names (client: ClusterClient): Promise<string[]> {
   const found: string[] = []
   for await (const pin of client.pins()) found.push(pin.name + String(pin.cid))
   return found
+}
+export async function streams (client: ClusterClient, peer: NodePeer, response: Response): Promise<void> {
+  const file = createReadStream('a')
+  for (const content of [file, Readable.toWeb(file), response.body, process.stdin, client.cat('cid')]) {
+    for (const target of [client, peer, await createWebPeer()]) {
+      target.add(content)
+      target.add([{ kind: 'file', path: 'a', content }])
+      await target.names.publish('a', content)
+      await target.names.update('a', () => content)
+    }
+    await peer.put(content)
+  }
+  // @ts-expect-error a stream of numbers is no content
+  await peer.put(new ReadableStream<number>())
 }
 export const start = async (path: string): Promise<NodePeer> => await createNodePeer({ folder: path })
 // @ts-expect-error the folder is a path

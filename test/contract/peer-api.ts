@@ -130,6 +130,10 @@ export function peerApiContract (name: string, open: () => Promise<PeerFixture>)
       const inputs: ReadonlyArray<readonly [() => AddInput, string]> = [
         [() => 'a', 'a'],
         [() => bytes.buffer, 'a'],
+        [() => new Response('a').body, 'a'],
+        [async function* () {
+          yield* ['a', bytes]
+        }, 'aa'],
         [() => ({ kind: 'file', path: 'in/folder', content: 'a' }), 'a'],
         [() => [new File(['a'], 'one'), { kind: 'file', path: 'two/b', content: bytes }], 'one,two'],
         [async function* () {
@@ -143,6 +147,16 @@ export function peerApiContract (name: string, open: () => Promise<PeerFixture>)
           expected
         ])
       }
+    })
+
+    it('stores nothing of a stream that fails, and throws its error', async () => {
+      const [{ peer }, error] = [await connect(), new Error('the camera was unplugged')]
+      async function* failing () {
+        yield new Uint8Array(300_000)
+        throw error
+      }
+      await expect(peer.put(failing())).rejects.toBe(error)
+      expect(await collect(peer.pins())).toEqual([])
     })
 
     it('gives the Blob of a version a type, but none that runs as a page', async () => {

@@ -1,36 +1,53 @@
 /** The forms in which an application can pass content to `add`, `put` and `publish`, and the checks for misuse. */
-import { chunksOf } from '../../base/async/stream-chunks.ts'
 import type { Content, UploadEntry } from '../multipart/writer.ts'
 import { droppedEntries, type DroppedFiles, isDrop } from './browser/dropped-files.ts'
+import { isAsyncReadable, type Readable } from './streams/input-stream.ts'
+import { EntryStream, FileStream, isChunk, type StreamChunk } from './streams/upload-streams.ts'
 import type { UploadEntries } from './upload.ts'
 
 /** The content of one file. A string is always text, never a path. A `File` also has a name. */
 export type FileContent = string | Blob | ArrayBuffer | ArrayBufferView
 
+/**
+ * The content of one file as a web stream, a Node.js stream or an async iterable. A stream can be used once, and is
+ * canceled or destroyed if the upload fails. `null` is allowed for the type of `response.body`, but throws a TypeError.
+ */
+export type ContentStream = ReadableStream<StreamChunk> | AsyncIterable<StreamChunk> | null
+
 /** A file, directory or symbolic link with a name. */
 export type AddItem =
   | File
   | UploadEntry
-  | (Omit<Extract<UploadEntry, { readonly kind: 'file' }>, 'content'> & { readonly content: FileContent })
+  | (Omit<Extract<UploadEntry, { readonly kind: 'file' }>, 'content'> & {
+    readonly content: FileContent | ContentStream
+  })
 
 /**
  * The content of one file, or any number of items, such as the `FileList` of an input element or the `dataTransfer` of
- * a drop event. The files of a selected or dropped folder keep their paths.
+ * a drop event. The files of a selected or dropped folder keep their paths. The first item of a stream decides whether
+ * it is one file or a list.
  */
-export type AddInput = FileContent | AddItem | Iterable<AddItem> | AsyncIterable<AddItem> | DroppedFiles
+export type AddInput = FileContent | ContentStream | AddItem | Iterable<AddItem> | AsyncIterable<AddItem> | DroppedFiles
 
 const isAsyncIterable = <T>(value: unknown): value is AsyncIterable<T> => Symbol.asyncIterator in Object(value)
 
-const isFileContent = (value: unknown): value is FileContent =>
-  typeof value === 'string' || value instanceof Blob || value instanceof ArrayBuffer || ArrayBuffer.isView(value)
+const isFileContent = (value: unknown): value is FileContent => isChunk(value) || value instanceof Blob
 
 const toBlob = (content: FileContent): Blob => content instanceof Blob ? content : new Blob([content as BlobPart])
 
-function contentOf (content: FileContent | Content, path: string): Content {
+/** Returns a stream that has been converted before, for example by `readEntries`. Throws if it has been read since. */
+function unused<T extends FileStream | EntryStream> (stream: T): T {
+  stream.input.throwIfUsed()
+  return stream
+}
+
+function contentOf (content: FileContent | ContentStream, path: string): Content {
   if (content instanceof Uint8Array) return content
   if (isFileContent(content)) return toBlob(content)
-  if (content instanceof ReadableStream) return chunksOf(content)
-  if (isAsyncIterable(content) || Symbol.iterator in Object(content)) return content
+  if (content instanceof FileStream) return unused(content)
+  if (isAsyncReadable(content) || Symbol.iterator in Object(content)) {
+    return new FileStream(content as Readable)
+  }
   throw new TypeError(`the content of ${JSON.stringify(path)} must be a Blob, a string, bytes or a stream of bytes`)
 }
 
@@ -51,15 +68,13 @@ function entryOf (item: AddItem): UploadEntry {
   // Refuse list items that have no name. Such a list is ambiguous: it could be the chunks of one file, or file paths.
   if (typeof item?.path !== 'string' || !['file', 'directory', 'symlink'].includes(item.kind)) {
     throw new TypeError(
-      "the content must be a File, a Blob, a string, bytes, a dataTransfer, or a list of Files and entries like { kind: 'file', path, content }"
+      "the content must be a File, a Blob, a string, bytes, a stream, a dataTransfer, or a list of Files and entries like { kind: 'file', path, content }"
     )
   }
   return item.kind === 'file' ? { ...item, content: contentOf(item.content, item.path) } : item
 }
 
-async function* lazyEntries (items: Iterable<AddItem> | AsyncIterable<AddItem>): AsyncGenerator<UploadEntry> {
-  for await (const item of items) yield entryOf(item)
-}
+const lazyEntries = (items: Readable): EntryStream => new EntryStream(items, (item) => entryOf(item as AddItem))
 
 /**
  * Converts the input to entries. Throws a TypeError if it has none of the supported forms. Returns a promise only for a
@@ -69,6 +84,8 @@ export function entriesOf (input: AddInput): UploadEntries | Promise<readonly Up
   if (isFileContent(input)) {
     return [{ kind: 'file', path: input instanceof File ? input.name : 'content', content: toBlob(input) }]
   }
+  if (input instanceof EntryStream) return unused(input)
+  if (isAsyncReadable(input)) return lazyEntries(input)
   if (isDrop(input)) {
     const entries = droppedEntries(input).then((all) =>
       depthFirst(all.map((entry) => ({ ...entry, isSelected: true })))
@@ -77,7 +94,6 @@ export function entriesOf (input: AddInput): UploadEntries | Promise<readonly Up
     entries.catch(() => {})
     return entries
   }
-  if (isAsyncIterable<AddItem>(input)) return lazyEntries(input)
   if (!(Symbol.iterator in Object(input))) return [entryOf(input as AddItem)]
   const items = input as Iterable<AddItem>
   // A generator is read on demand, because it may open each file as it yields it.
@@ -124,18 +140,18 @@ export interface SingleRoot {
 }
 
 /**
- * Converts the input to content with one CID. A list becomes a folder. If the list is one selected or dropped folder,
- * the result is that folder, and not a folder around it.
+ * Converts the entries of the input to content with one CID. A list becomes a folder. If the list is one selected or
+ * dropped folder, the result is that folder, and not a folder around it.
  */
-export async function singleRootOf (input: AddInput): Promise<SingleRoot> {
-  const entries = await entriesOf(input)
+export async function singleRootOf (input: AddInput, entries: UploadEntries): Promise<SingleRoot> {
+  if (entries instanceof EntryStream && await entries.isFile()) return { kind: 'file', name: '', entries }
   // An empty FileList means that the user has closed the picker, and must not replace the content of a name.
   if (Array.isArray(entries) && entries.length === 0 && !Array.isArray(input)) {
     throw new TypeError('no files are selected')
   }
   const [first] = isAsyncIterable(entries) ? [] : entries
   if (first === undefined || isAsyncIterable(entries)) return { kind: 'folder', name: '', entries }
-  if (first.kind === 'file' && (isFileContent(input) || 'kind' in input)) {
+  if (first.kind === 'file' && (isFileContent(input) || 'kind' in Object(input))) {
     const name = input instanceof File || !isFileContent(input) ? first.path : ''
     // Use a fixed path, because a name with a slash would create a folder.
     return { kind: 'file', name, entries: [{ ...first, path: 'content' }] }

@@ -2,7 +2,8 @@
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../content/adder/adder.ts'
 import type { ClusterClient } from '../client.ts'
-import { type AddInput, singleRootOf, sizeOf } from '../client/add-input.ts'
+import { type AddInput, entriesOf, type SingleRoot, singleRootOf, sizeOf } from '../client/add-input.ts'
+import { withStreams } from '../client/streams/upload-streams.ts'
 import { untilSafe } from '../client/verdict.ts'
 import type { PeerApi, PutOptions } from './peer-api.ts'
 
@@ -10,9 +11,21 @@ export async function put (
   peer: Pick<PeerApi, 'add'>,
   client: ClusterClient,
   input: AddInput,
-  { name, onProgress, safe, signal, ...pin }: PutOptions = {}
+  options: PutOptions = {}
 ): Promise<CID> {
-  const content = await singleRootOf(input)
+  return await withStreams(
+    entriesOf(input),
+    options,
+    async (entries) => await store(peer, client, await singleRootOf(input, entries), options)
+  )
+}
+
+async function store (
+  peer: Pick<PeerApi, 'add'>,
+  client: ClusterClient,
+  content: SingleRoot,
+  { name, onProgress, safe, signal, ...pin }: PutOptions
+): Promise<CID> {
   if (Array.isArray(content.entries) && content.entries.length === 0) throw new TypeError('there are no files to store')
   const results = peer.add(content.entries, {
     pin: { ...pin, name: name ?? content.name },

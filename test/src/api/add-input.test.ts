@@ -24,7 +24,16 @@ it('converts files, text, bytes and lists to entries', async () => {
 })
 
 it('explains which inputs are supported', async () => {
-  for (const input of [undefined, null, 7, {}, ['a.txt'], [{ path: 'a', content: 'b' }], each(new Uint8Array(1))]) {
+  for (const input of [
+    undefined,
+    null,
+    7,
+    {},
+    ['a.txt'],
+    [{ path: 'a', content: 'b' }],
+    each(7),
+    new Set([new Uint8Array(1)]).values()
+  ]) {
     await expect(read(input as never)).rejects.toThrow('the content must be a File')
   }
   await expect(read({ kind: 'file', path: 'a' } as never)).rejects.toThrow('the content of "a" must be')

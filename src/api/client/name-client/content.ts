@@ -7,7 +7,7 @@ import type { UploadEntries } from '../upload.ts'
 /**
  * The content of a new version.
  *
- * - A string, bytes or a Blob is one file. A string is always text, even if it looks like a CID.
+ * - A string, bytes, a Blob or a stream is one file. A string is always text, even if it looks like a CID.
  * - A list of files and entries is a folder. If the list is one selected or dropped folder, it is that folder.
  * - A `CID` is content that the cluster already stores.
  * - A `NameSource` can also describe an edit or a path.
@@ -27,6 +27,6 @@ export async function sourceOf (content: NameContent): Promise<NameSource<Upload
   if (source?.kind === 'edit' || (source?.kind !== undefined && 'entries' in source)) {
     return { ...source, entries: await entriesOf(source.entries ?? []) }
   }
-  const { kind, entries } = await singleRootOf(content as AddInput)
+  const { kind, entries } = await singleRootOf(content as AddInput, await entriesOf(content as AddInput))
   return { kind, entries }
 }
