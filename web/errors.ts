@@ -46,8 +46,11 @@ export class UnsupportedPageError extends Error {
 export class WebRtcDirectUnsupportedError extends Error {
   override name = 'WebRtcDirectUnsupportedError'
   constructor () {
+    const [cause, remedy] = 'WorkerGlobalScope' in globalThis
+      ? ['a worker', 'Run the peer in the page']
+      : ['this browser', 'Use Firefox']
     super(
-      'this browser does not support /webrtc-direct, and the join link has no other address that this page can reach. Use Firefox, or get a new link from a peer that has a /tls/ws address'
+      `${cause} does not support /webrtc-direct, and the join link has no other address that this page can reach. ${remedy}, or get a new link from a peer that has a /tls/ws address`
     )
   }
 }

@@ -1,4 +1,4 @@
-/** Tests what web apps do beyond the snippets of the guide: folders, upload progress, `fetch`, and repeated starts. */
+/** Tests what web apps do beyond the snippets of the guide: folders, upload progress, `fetch`, and workers. */
 import type { Page } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
 import { copyFile, mkdir, rm, utimes, writeFile } from 'node:fs/promises'
@@ -195,6 +195,53 @@ test(
     await site.close()
   }
 )
+
+const workerScript = `import { createWebPeer } from './web.js'
+
+onmessage = async ({ data: { join, file } }) => {
+  const peer = await createWebPeer({ join })
+  await peer.start()
+  await peer.connected()
+  const cid = await peer.put(file)
+  const { version } = await peer.names.publish('latest', cid)
+  postMessage({ cid: String(cid), text: await (await peer.names.read(version)).text() })
+}`
+const pageScript = `const worker = new Worker('worker.js', { type: 'module' })
+worker.onmessage = ({ data }) => console.log(data.cid, data.text)
+worker.postMessage({ join: location.hash, file: new File(['hello'], 'hello.txt') })
+history.replaceState(null, '', location.pathname + location.search) // The link is secret.`
+
+test('a peer runs in a Web Worker, and the page can use it and take over', async ({ cluster, page }, info) => {
+  await mkdir(info.outputDir, { recursive: true })
+  await copyFile(join(root, 'dist/web.js'), info.outputPath('web.js'))
+  await writeFile(info.outputPath('worker.js'), workerScript)
+  const app = `<!doctype html><title>app</title><link rel="icon" href="data:,"><script type="module">${pageScript}
+    import { createWebPeer } from './web.js'
+    globalThis.lab = { createWebPeer }
+    addEventListener('terminate', () => worker.terminate())
+  </script>`
+  await writeFile(info.outputPath('index.html'), app)
+  const [site, server] = [await serveFolder(info.outputDir), await cluster.peer('server')]
+  const logged = page.waitForEvent('console')
+  await page.goto(`${site.url}#${await cluster.link([server])}`)
+  const [cid = '', text] = (await logged).text().split(' ')
+  expect([text, await ctl(server, 'cat', cid), await ctl(server, 'name', 'ls')])
+    .toEqual(['hello', 'hello', expect.stringContaining('latest')])
+
+  const fromWorker = await page.evaluate(async () => {
+    const peer = await lab.createWebPeer()
+    await peer.start()
+    Object.assign(lab, { peer })
+    await peer.names.update('latest', () => new Response('streamed').body)
+    return { role: peer.role, addresses: (await peer.client.id()).addresses.join() }
+  })
+  // A worker has no WebRTC, so it must not announce such an address.
+  expect(fromWorker).toEqual({ role: 'follower', addresses: expect.not.stringContaining('/webrtc') })
+  expect(await (await fetch(`${server.base}/names/latest/content`)).text()).toBe('streamed')
+  await page.evaluate(() => dispatchEvent(new Event('terminate')))
+  await expect.poll(async () => await page.evaluate(() => lab.peer.role)).toBe('leader')
+  await site.close()
+})
 
 test('the link of a join page works in an app without a certificate error', async ({ browser, machines, tabs }) => {
   const [tcp, udp, https] = [await freePort(), await freePort(), await freePort()]
