@@ -8,8 +8,7 @@ import { build, type Rolldown } from 'vite'
 
 const port = Number(process.env['PORT'] || 5180)
 const folder = resolve(process.env['NOTES_DATA'] || 'notes-data')
-const root = join(import.meta.dirname, 'page')
-const page = await build({ root, configFile: false, logLevel: 'error', build: { write: false } })
+const page = await build({ root: join(import.meta.dirname, 'page'), logLevel: 'error', build: { write: false } })
 const { output } = page as Rolldown.RolldownOutput
 const types: Record<string, string> = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css' }
 const server = createServer(({ url }, response) => {

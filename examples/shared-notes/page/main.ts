@@ -9,6 +9,7 @@ async function join (): Promise<void> {
   const peer = await createWebPeer({ join: location.hash })
   history.replaceState(null, '', location.pathname) // The link is secret.
   await peer.start()
+  void peer.persist() // Asks the browser not to evict the drafts when its disk is full.
   showNotes(peer)
   form.remove()
 }

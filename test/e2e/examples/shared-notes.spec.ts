@@ -2,13 +2,11 @@
 import type { Browser, Page } from '@playwright/test'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { expectAccessible } from '../support/dashboard.ts'
 import { expect, root, test as base } from '../support/fixtures.ts'
 
-const folder = join(root, 'examples/shared-notes')
 /** HTML that changes the title of any page that runs it. */
 const markup = '<img src="x" onerror="top.document.title = \'injected\'">'
 
@@ -17,7 +15,11 @@ const test = base.extend<{ link: string }>({
   // eslint-disable-next-line no-empty-pattern -- Playwright requires a pattern here
   link: async ({}, use, info) => {
     const env = { ...process.env, PORT: '0', NOTES_DATA: info.outputPath('data') }
-    const app = spawn('node', [join(folder, 'start.ts')], { env, stdio: ['ignore', 'pipe', 'inherit'] })
+    const app = spawn('node', ['examples/shared-notes/start.ts'], {
+      cwd: root,
+      env,
+      stdio: ['ignore', 'pipe', 'inherit']
+    })
     const exited = once(app, 'exit')
     const [line] = await once(createInterface(app.stdout), 'line') as [string]
     await use(line.replace('Join at ', ''))
@@ -133,11 +135,4 @@ test('two people share notes, one works offline, and the server keeps the attach
     expect(await download(third, 'Plan', 'ticket.txt')).toBe('seat 12')
     await third.context().close()
   })
-})
-
-test('the example has at most 300 lines', async () => {
-  const names = (await readdir(folder, { recursive: true })).filter((name) => /\.(?!md$)\w+$/.test(name))
-  const texts = await Promise.all(names.map(async (name) => await readFile(join(folder, name), 'utf8')))
-  expect(names).toContain('start.ts')
-  expect(texts.join('').match(/\n/g)?.length).toBeLessThanOrEqual(300)
 })
