@@ -56,14 +56,26 @@ test(
     await expect(page.locator('img').first()).toHaveJSProperty('naturalWidth', 1)
     expect(requested.filter((each) => /clip|photo%2049/.test(each))).toEqual([])
     await expect(page.getByRole('main')).toContainText(
-      /503 items\. This link expires on \d+ \w+ \d{4} at \d\d:\d\d UTC/
+      /503 items, about \d+(\.\d)? kB in total\. This link expires on \d+ \w+ \d{4} at \d\d:\d\d UTC/
     )
     await expectFinished(page, 'Holiday')
 
     await page.getByRole('link', { name: 'Next' }).click()
     await expect(previews.first()).toContainText('photo 50.svg')
     await expect(page.getByRole('navigation', { name: 'Pages' })).toContainText('53 to 102 of 503')
-    await page.getByRole('link', { name: 'Previous' }).click()
+
+    const [viewer] = await Promise.all([page.waitForResponse(/view=/), previews.first().getByRole('img').click()])
+    for (const name of ['content-security-policy', 'referrer-policy', 'cache-control']) {
+      expect(viewer.headers()[name]).toBe(response?.headers()[name])
+    }
+    await page.getByRole('link', { name: 'Next' }).click()
+    await expect(page.getByRole('img', { name: 'photo 51.svg' })).toHaveJSProperty('naturalWidth', 51)
+    await expect(page.getByRole('link', { name: 'Previous' })).toBeInViewport({ ratio: 1 })
+    await expect(page.getByRole('main')).toContainText('52 of 501')
+    await expectFinished(page, 'photo 51.svg')
+    await page.getByRole('link', { name: 'Back to Holiday' }).click()
+    await expect(previews.first()).toContainText('photo 51.svg')
+    await page.goto(url)
 
     const [download] = await Promise.all([
       page.waitForEvent('download'),

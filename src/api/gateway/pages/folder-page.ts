@@ -3,7 +3,6 @@ import type { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../../base/async/concurrently.ts'
 import { toArray } from '../../../base/async/to-array.ts'
 import { plural } from '../../../base/encoding/counts.ts'
-import { percentDecode, percentEncode } from '../../../base/encoding/file-names.ts'
 import { formatBytes, formatCount } from '../../../base/encoding/format-number.ts'
 import { escapeHtml } from '../../../base/encoding/html.ts'
 import { type DirectoryEntry, directoryLinks, entryOf } from '../../../content/ipfs/dag/content-reader.ts'
@@ -12,16 +11,14 @@ import { headersFile } from '../../../content/sites/headers.ts'
 import type { Mount, Visit } from '../mount.ts'
 import type { Read } from '../reader.ts'
 import { urlPath } from '../target.ts'
-import { type FolderSlice, type PreviewKind, previewKindOf, sliceOf } from './folder-slice.ts'
-import { link, page } from './layout.ts'
+import { type FolderSlice, nameIn, placeOf, queryOf, sliceOf } from './folder-slice.ts'
+import { link, page, stepLinks } from './layout.ts'
+import { previewOf, previewPage } from './preview-page.ts'
 
 interface Request extends Pick<Visit, 'host' | 'segments' | 'query' | 'signal'> {
   readonly mount: Pick<Mount, 'prefixLength' | 'title' | 'expiresAt'>
   readonly read: Read
 }
-
-/** The maximum size in bytes of an image that gets a preview. */
-const maxPreviewSize = 32 * 2 ** 20
 
 const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long', timeStyle: 'short', timeZone: 'UTC' })
 
@@ -45,22 +42,18 @@ function trail ({ host, segments, mount: { prefixLength, title } }: Request): st
   return `<nav class="trail" aria-label="Path">${path}</nav>\n`
 }
 
-function header (request: Request, { total }: FolderSlice): string {
+function header (request: Request, { total, size }: FolderSlice): string {
   const { expiresAt } = request.mount
   const expiry = expiresAt === undefined
     ? ''
     : ` This link expires on <time datetime="${new Date(expiresAt).toISOString()}">${
       dateFormat.format(expiresAt)
     } UTC</time>.`
+  const contents = plural(total, 'item') + (size === undefined ? '' : `, about ${formatBytes(size)} in total`)
   const actions = `<p class="actions">${link('?format=zip', 'Download all as ZIP')}${link('?format=tar', 'TAR')}</p>`
   return `<header><div><h1 dir="auto">${escapeHtml(folderName(request))}</h1>
-<p class="muted">${total === 0 ? 'This folder is empty' : plural(total, 'item')}.${expiry}</p></div>
+<p class="muted">${total === 0 ? 'This folder is empty' : contents}.${expiry}</p></div>
 ${total === 0 ? '' : actions}</header>\n`
-}
-
-function previewOf ({ name, kind, size }: DirectoryEntry): PreviewKind | undefined {
-  const preview = kind === 'file' || kind === 'raw' ? previewKindOf(name) : undefined
-  return preview === 'image' && size > maxPreviewSize ? undefined : preview
 }
 
 function fileList ({ segments, mount }: Request, entries: readonly DirectoryEntry[]): string {
@@ -80,10 +73,14 @@ function fileList ({ segments, mount }: Request, entries: readonly DirectoryEntr
 function previewGrid ({ segments }: Request, entries: readonly DirectoryEntry[]): string {
   const tiles = entries.map((entry) => {
     const [url, name] = [escapeHtml(urlPath([...segments, entry.name])), escapeHtml(entry.name)]
-    const caption = `<span dir="auto">${name}</span><small>${formatBytes(entry.size)}</small>`
+    // Programs that mirror a listing need a direct link to each file.
+    const caption = `<a href="${url}" title="${name}"><span dir="auto">${name}</span><small>${
+      formatBytes(entry.size)
+    }</small></a>`
+    const image = `<img loading="lazy" decoding="async" src="${url}" alt="View ${name}">`
     return previewOf(entry) === 'image'
-      ? `<li><a href="${url}" title="${name}"><img loading="lazy" decoding="async" src="${url}" alt="">${caption}</a>`
-      : `<li><video controls preload="none" src="${url}" aria-label="${name}"></video><a href="${url}">${caption}</a>`
+      ? `<li><a href="${escapeHtml(queryOf('view', entry.name))}" rel="nofollow">${image}</a>${caption}`
+      : `<li><video controls preload="none" src="${url}" aria-label="${name}"></video>${caption}`
   })
   return tiles.length === 0 ? '' : `<ul class="previews" aria-label="Images and videos">\n${tiles.join('\n')}</ul>\n`
 }
@@ -92,13 +89,11 @@ function pageLinks ({ links, offset, total }: FolderSlice): string {
   if (links.length === total) return ''
   const [first, last] = [links[0], links.at(-1)]
   if (first === undefined || last === undefined) return `<p>${link('./', 'Go to the first page')}</p>`
-  // A name is encoded twice, because a query cannot hold a name that is not valid UTF-8.
-  const step = (rel: string, parameter: string, name: string, text: string): string =>
-    `<a rel="${rel}" href="?${parameter}=${encodeURIComponent(percentEncode(name))}">${text}</a>`
   const end = offset + links.length
-  return `<nav class="pages" aria-label="Pages">${offset > 0 ? step('prev', 'before', first.name, 'Previous') : ''}
-<p class="muted">${formatCount(offset + 1)} to ${formatCount(end)} of ${formatCount(total)}</p>
-${end < total ? step('next', 'after', last.name, 'Next') : ''}</nav>`
+  return stepLinks('Pages', `${formatCount(offset + 1)} to ${formatCount(end)} of ${formatCount(total)}`, {
+    previous: offset > 0 ? queryOf('before', first.name) : undefined,
+    next: end < total ? queryOf('after', last.name) : undefined
+  })
 }
 
 /** Omits the `_headers` file of a website, which the gateway does not serve. */
@@ -107,18 +102,20 @@ async function* served (links: AsyncIterable<FolderLink>, { segments }: Request)
   for await (const each of links) if (!isTopOfSite || each.name !== headersFile) yield each
 }
 
-/** Returns the HTML of the page that the parameters `after` and `before` select. */
+/** Returns the HTML of the page that the parameters `view`, `after` and `before` select. */
 export async function folderPage (cid: CID, request: Request): Promise<string> {
-  const { query, read } = request
+  const { query, read, segments, signal } = request
   const node = unixFsNode(cid, await read(cid))
   if (node.kind !== 'directory' && node.kind !== 'shard') throw new TypeError(`${cid} is not a folder`)
-  const [after, before] = ['after', 'before'].map((name) => query.get(name) ?? undefined).map((text) =>
-    text && percentDecode(text)
-  )
-  const slice = await sliceOf(served(directoryLinks(node, read, {}), request), { after, before })
-  const entries = await toArray(
-    mapInOrder(slice.links, async (each) => await entryOf(each, read, { signal: request.signal }))
-  )
+  const links = (): AsyncIterable<FolderLink> => served(directoryLinks(node, read, {}), request)
+  const describe = async (each: FolderLink): Promise<DirectoryEntry> => await entryOf(each, read, { signal })
+  const viewed = nameIn(query, 'view')
+  const place = viewed === undefined ? undefined : await placeOf(links(), viewed)
+  if (place !== undefined) {
+    return previewPage({ name: folderName(request), segments }, await describe(place.link), place)
+  }
+  const slice = await sliceOf(links(), { after: nameIn(query, 'after'), before: nameIn(query, 'before') })
+  const entries = await toArray(mapInOrder(slice.links, describe))
   const { previews = [], files = [] } = Object.groupBy(
     entries,
     (entry) => previewOf(entry) === undefined ? 'files' : 'previews'

@@ -2,7 +2,7 @@
 import { escapeHtml } from '../../../base/encoding/html.ts'
 
 /** Part of the ETag of generated pages. Raise it when their HTML changes. */
-export const pagesVersion = 5
+export const pagesVersion = 6
 
 export const htmlType = 'text/html; charset=utf-8'
 
@@ -51,11 +51,33 @@ header { display: flex; flex-wrap: wrap; align-items: center; justify-content: s
 .pages [rel=prev] { justify-self: start }
 .pages p { grid-column: 2; text-align: center }
 .pages [rel=next] { justify-self: end }
+.viewer { display: grid; grid-template: auto minmax(12rem, 1fr) auto / minmax(0, 1fr); gap: .75rem; min-height: calc(100dvh - 2rem) }
+main:has(.viewer) { padding-block: 1rem }
+.viewer header { flex-wrap: nowrap; column-gap: .75rem }
+.viewer header div { min-width: 0 }
+.viewer h1 { font-size: 1.125rem }
+.viewer h1, .viewer .trail { overflow: hidden; text-overflow: ellipsis; white-space: nowrap }
+.viewer .trail, .viewer .pages { margin: 0 }
+.media { position: relative; display: grid; place-items: center }
+.media > a, .media img, .media video { position: absolute; inset: 0; width: 100%; height: 100%; object-fit: scale-down }
 .notice { max-width: 34rem; margin: 12vh auto 0; padding: 2rem 1.5rem }
 .notice p { margin: .75rem 0 0 }
 `
 
 export const link = (href: string, text: string): string => `<a href="${escapeHtml(href)}">${escapeHtml(text)}</a>`
+
+/** Returns the links to the previous and the next page, if they exist, with `position` between them. */
+export function stepLinks (
+  label: string,
+  position: string,
+  { previous, next }: Readonly<Record<'previous' | 'next', string | undefined>>
+): string {
+  const step = (rel: string, href: string | undefined, text: string): string =>
+    href === undefined ? '' : `<a rel="${rel}" href="${escapeHtml(href)}">${text}</a>`
+  return `<nav class="pages" aria-label="${label}">${step('prev', previous, 'Previous')}
+<p class="muted">${position}</p>
+${step('next', next, 'Next')}</nav>`
+}
 
 /** Returns a complete page. `content` is HTML. */
 export const page = (title: string, content: string): string => `<!doctype html>

@@ -5,6 +5,7 @@ import { expect, it } from 'vitest'
 import {
   maxEntries,
   maxPreviews,
+  placeOf,
   type Position,
   previewKindOf,
   sliceOf
@@ -57,6 +58,59 @@ it('reads only the entries of the requested page', async () => {
   peer.reads = 0
   expect((await peer.text(`/ipfs/${root}/?after=99.jpg`)).match(/<img loading="lazy"/g)).toHaveLength(50)
   expect(peer.reads).toBeLessThan(60)
+})
+
+it('orders the previews as the listing does, and finds a page that lists each', async () => {
+  const cid = await new TestContent().block('x')
+  const name = fc.tuple(fc.string({ maxLength: 2 }), fc.nat(200), fc.constantFrom('', '.jpg', '.mp4'))
+    .map((parts) => parts.join(''))
+  await fc.assert(
+    fc.asyncProperty(fc.uniqueArray(name, { maxLength: 200, size: 'max' }), async (names) => {
+      const links = () => mapped(names, (each) => ({ name: each, cid, size: 0n }))
+      const pageAfter = async (after?: string) => (await sliceOf(links(), { after })).links.map((link) => link.name)
+      const listed: string[] = []
+      while (listed.length < names.length) listed.push(...await pageAfter(listed.at(-1)))
+      const previews = listed.filter((each) => previewKindOf(each) !== undefined)
+      for (const [offset, each] of previews.entries()) {
+        const place = await placeOf(links(), each)
+        const [previous, next] = [previews[offset - 1], previews[offset + 1]]
+        expect(place).toMatchObject({ previous, next, offset, total: previews.length })
+        expect(await pageAfter(place?.listedAfter)).toContain(each)
+      }
+    }),
+    { numRuns: 5 }
+  )
+})
+
+it('shows one photo with its neighbors, reads no other entry, and escapes the names', async () => {
+  const peer = new TestContent()
+  const names = ['1.jpg', '2"<b>%.jpg', '3&.jpg', ...Array.from({ length: 300 }, (_, index) => `x${index}.jpg`)]
+  const photos = await Promise.all(names.map(async (name) => [name, await peer.file([name])] as const))
+  const root = await peer.share(await peer.directory({ ...Object.fromEntries(photos), 'notes.txt': 'text' }))
+  const follow = async (html: string, link: RegExp): Promise<string> =>
+    await peer.text(`/ipfs/${root}/${link.exec(html)?.[1] ?? 'no-link'}`)
+  const listing = await peer.text(`/ipfs/${root}/`)
+  expect(listing).toContain(`href="/ipfs/${root}/1.jpg"`)
+  const first = await follow(listing, /href="([^"]*)"[^>]*><img /)
+  expect([first.includes('1 of 303'), first.includes('rel="prev"')]).toEqual([true, false])
+  peer.reads = 0
+  const second = await follow(first, /rel="next" href="([^"]*)"/)
+  expect(peer.reads).toBeLessThan(4)
+  expect(second).toContain('2 of 303')
+  expect(second).not.toMatch(/<b>|<script/)
+  expect(await follow(second, /rel="next" href="([^"]*)"/)).toContain('3 of 303')
+  for (const other of ['missing.jpg', 'notes.txt', '%25', '']) {
+    expect(await peer.text(`/ipfs/${root}/?view=${other}`)).toContain('304 items')
+  }
+})
+
+it('shows the size of all pages of a folder, unless a link declares none', async () => {
+  const peer = new TestContent()
+  const files = Object.fromEntries(Array.from({ length: 600 }, (_, index) => [`${index}.txt`, 'x'.repeat(1000)]))
+  const sized = await peer.share(await peer.directory({ ...files, empty: '' }))
+  expect(await peer.text(`/ipfs/${sized}/`)).toContain('601 items, about 600 kB in total.')
+  const unsized = await peer.share(await peer.directory({ file: 'text', folder: sized }))
+  expect(await peer.text(`/ipfs/${unsized}/`)).toContain('2 items.')
 })
 
 it('ignores format=zip for a file, and for a folder with an index.html', async () => {
