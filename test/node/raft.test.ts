@@ -51,6 +51,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     }
     await service('join', '--yes', /eyJ\S+/.exec(await first.service('invite'))?.[0] ?? '')
     await startReady(second)
+    expect(await (await fetch(`${second.base}/history`)).text()).not.toContain('Added “kept”')
     cids.push(await pinAt(second))
     expect((await second.ctl('health', 'raft')).stdout.toString()).toContain(
       'of 2 voters are reachable, and a majority is 2'

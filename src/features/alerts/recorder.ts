@@ -9,6 +9,7 @@ import { plural } from '../../base/encoding/counts.ts'
 import { listText } from '../../base/format-list.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { PeerContext } from '../../cluster/components.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import type { Member } from '../../cluster/types.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
@@ -16,11 +17,13 @@ import type { Pin } from '../../model/pin/pin.ts'
 import type { PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import { isLarge, maxNamed, someNames } from './groups.ts'
 import { History } from './history.ts'
-import type { HistoryEntry } from './types.ts'
+import type { HistoryEntry, HistoryKind } from './types.ts'
+
+type SyncState = Pick<PeerContext, 'freshness' | 'consensus'>
 
 export interface RecorderComponents {
   /** Returns the peer. It is created later than the recorder, because its consensus needs `hooks`. */
-  readonly cluster: () => Cluster
+  readonly cluster: () => Cluster & { readonly context?: SyncState }
   readonly store: Store
   readonly clock: Clock
   readonly log: Logger
@@ -28,8 +31,21 @@ export interface RecorderComponents {
   readonly clusterUsed?: ((options: AbortOptions) => Promise<number>) | undefined
 }
 
-const verbs = { added: 'Added', changed: 'Changed the options or holders of', removed: 'Removed' }
-type Change = keyof typeof verbs
+const earlier = (verb: string) => (items: string, count: number): string =>
+  `Caught up: ${items} ${count === 1 ? 'was' : 'were'} ${verb} earlier`
+
+/**
+ * The kind and the text of each change of pins. An entry has the time at which this peer applied the change, so its text
+ * must say if the change is older.
+ */
+const pinChanges = {
+  added: ['pins:added', (items) => `Added ${items}`],
+  changed: ['pins:changed', (items) => `Changed the options or holders of ${items}`],
+  removed: ['pins:removed', (items) => `Removed ${items}`],
+  pinnedEarlier: ['pins:added', earlier('added or changed')],
+  removedEarlier: ['pins:removed', earlier('removed')]
+} satisfies Record<string, readonly [HistoryKind, (items: string, count: number) => string]>
+type Change = keyof typeof pinChanges
 
 /** A number of pins, with the names of the first few and the CID of the first. */
 interface Pins {
@@ -52,8 +68,18 @@ const mergeGap = 30_000
 const maxMergeTime = 3_600_000
 /** In a large cluster, the servers that join or leave within this many ms share an entry. */
 const memberMergeTime = 600_000
+/** A new pin that is this many ms old is an earlier change, even if the peer has not noticed that it was cut off. */
+const maxDelay = 600_000
 
 const noPins = (): Pins => ({ count: 0, names: [] })
+/** The changes that have no entry yet. An `old` pin has either arrived late, or been given other holders by repair. */
+const nothingNoted = () => ({
+  recent: noPins(),
+  old: noPins(),
+  removed: noPins(),
+  pinnedEarlier: noPins(),
+  removedEarlier: noPins()
+})
 
 function titleOf (pin: Pin): string {
   const isVersion = pin.name.startsWith(versionPrefix)
@@ -74,10 +100,12 @@ export class Recorder implements Startable {
   readonly #names = new Map<string, string>()
   /** Whether the last save failed. */
   #hasFailed = false
-  #pinned = noPins()
-  #removed = noPins()
-  /** The size that the pinset would have if all of `#pinned` had replaced existing pins. */
+  #noted = nothingNoted()
+  /** The size that the pinset would have if all noted pins had replaced existing ones. */
   #expected = 0
+  /** When the peer began to fetch the changes that it has missed. Undefined while it is not catching up. */
+  #catchingUpSince: number | undefined
+  #unlisten: (() => void) | undefined
 
   constructor (components: RecorderComponents) {
     this.#components = components
@@ -95,12 +123,14 @@ export class Recorder implements Startable {
     }
     return {
       pinned: (pin) => {
-        if (!isInternal(pin)) note(this.#pinned, pin.cid, pin)
+        if (!isInternal(pin)) note(this.#groupOf(pin), pin.cid, pin)
         inner.pinned(pin)
       },
       unpinned: (cid, pin) => {
         this.#expected--
-        if (!isInternal(pin)) note(this.#removed, cid, pin)
+        const { removed, removedEarlier } = this.#noted
+        // A removal has no timestamp.
+        if (!isInternal(pin)) note(this.#catchingUpSince === undefined ? removed : removedEarlier, cid, pin)
         inner.unpinned(cid, pin)
       }
     }
@@ -114,6 +144,8 @@ export class Recorder implements Startable {
       if (name !== '' && kind === 'server') this.#names.set(id.toString(), name)
     }
     cluster().addEventListener('member:changed', ({ detail }) => this.#recordMember(detail))
+    const { context } = cluster()
+    if (context !== undefined) this.#watch(context)
     let samples = 0
     this.#tasks.repeat(
       'saving the history',
@@ -129,6 +161,7 @@ export class Recorder implements Startable {
 
   async stop (): Promise<void> {
     const wasRunning = this.#tasks.taskCount > 0
+    this.#unlisten?.()
     await this.#tasks.stop()
     if (!wasRunning) return
     await this.#save().catch((error: unknown) =>
@@ -142,6 +175,28 @@ export class Recorder implements Startable {
     return this.history.entries()
   }
 
+  /**
+   * Follows each catch-up. With CRDT, it begins when the peer asks others for their heads. With Raft, it begins at the
+   * start, and the consensus is not ready before its end.
+   */
+  #watch ({ freshness, consensus }: SyncState): void {
+    let isReady = false
+    const update = (): void => {
+      if (!isReady || freshness.contact === 'asking') this.#catchingUpSince ??= this.#components.clock.now()
+      else if (this.#catchingUpSince !== undefined && !freshness.isReplaying) {
+        this.#recordPins()
+        this.#catchingUpSince = undefined
+      }
+    }
+    update()
+    this.#unlisten = freshness.onChange(update)
+    this.#tasks.spawn('waiting for the consensus', async (abort) => {
+      await consensus.ready(abort)
+      isReady = true
+      update()
+    })
+  }
+
   async #save (): Promise<void> {
     this.#recordPins()
     this.#hasFailed = true
@@ -149,21 +204,32 @@ export class Recorder implements Startable {
     this.#hasFailed = false
   }
 
+  #groupOf ({ timestamp = Infinity }: Pin): Pins {
+    const { recent, old, pinnedEarlier } = this.#noted
+    if (timestamp < (this.#catchingUpSince ?? 0)) return pinnedEarlier
+    return this.#components.clock.now() - timestamp > maxDelay ? old : recent
+  }
+
   #reset (): void {
-    this.#pinned = noPins()
-    this.#removed = noPins()
+    this.#noted = nothingNoted()
     this.#expected = this.#components.cluster().pinCount()
   }
 
   #recordPins (): void {
-    const pinned = this.#pinned
+    const { recent, old, removed, pinnedEarlier, removedEarlier } = this.#noted
+    this.#record('pinnedEarlier', pinnedEarlier)
+    this.#record('removedEarlier', removedEarlier)
     // The hooks do not distinguish a new pin from a replaced one, but the size of the pinset does. If there are both,
     // the names cannot be assigned to either.
-    const added = Math.max(0, Math.min(pinned.count, this.#components.cluster().pinCount() - this.#expected))
-    const share = (count: number): Pins => count === pinned.count ? pinned : { count, names: [] }
-    this.#record('added', share(added))
-    this.#record('changed', share(pinned.count - added))
-    this.#record('removed', this.#removed)
+    let growth = Math.max(0, this.#components.cluster().pinCount() - this.#expected)
+    for (const [pins, change] of [[recent, 'added'], [old, 'pinnedEarlier']] as const) {
+      const added = Math.min(pins.count, growth)
+      const share = (count: number): Pins => count === pins.count ? pins : { count, names: [] }
+      this.#record(change, share(added))
+      this.#record('changed', share(pins.count - added))
+      growth -= added
+    }
+    this.#record('removed', removed)
     this.#reset()
   }
 
@@ -180,11 +246,9 @@ export class Recorder implements Startable {
       names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNamed)
     }
     const { count, names, cid } = pins
-    const text = `${verbs[change]} ${names.length === 0 ? plural(count, 'item') : listText(names, count)}`
-    const entry = this.history.add(
-      { kind: `pins:${change}`, text, count, cid: count === 1 ? cid : undefined },
-      last?.entry
-    )
+    const [kind, describe] = pinChanges[change]
+    const text = describe(names.length === 0 ? plural(count, 'item') : listText(names, count), count)
+    const entry = this.history.add({ kind, text, count, cid: count === 1 ? cid : undefined }, last?.entry)
     this.#merged.set(change, { entry, pins, at: clock.now() })
   }
 

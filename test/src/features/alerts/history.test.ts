@@ -6,15 +6,14 @@ import { History, maxDays, maxPerSubject } from '../../../../src/features/alerts
 import { Recorder } from '../../../../src/features/alerts/recorder.ts'
 import { ManualClock, testCid, testPeers } from '../../../contract/values.ts'
 import { MemoryCluster } from '../../api/memory-cluster.ts'
-import { TestCluster } from '../../cluster/test-cluster.ts'
+import { type MemberOptions, runningCluster, TestCluster } from '../../cluster/test-cluster.ts'
 
-async function recording () {
-  const cluster = new TestCluster()
+async function recording (cluster = new TestCluster(), options: MemberOptions = {}) {
   const { clock } = cluster
   const store = new MemoryStore()
   const recorder = new Recorder({ cluster: () => peer, store, clock, log: silentLogger.forComponent('') })
-  const { peer } = cluster.create({ hooks: (hooks) => recorder.hooks(hooks) })
-  await cluster.start()
+  const { peer } = cluster.create({ ...options, hooks: (hooks) => recorder.hooks(hooks) })
+  await peer.start()
   await recorder.start()
   onTestFinished(async () => await recorder.stop())
   return { cluster, peer, recorder, store, texts: () => recorder.entries().map(({ text }) => text) }
@@ -38,6 +37,56 @@ it('records added, changed and removed pins by name, and a bulk import as one en
     'Changed the options or holders of “diary.txt”',
     'Added “notes.txt”'
   ])
+})
+
+it.each<[string, MemberOptions]>([
+  ['server', {}],
+  ['tab', { lightPeer: { keepEverywhere: false } }]
+])('does not date earlier changes to the moment when a %s joins or returns', async (_, options) => {
+  const cluster = await runningCluster(1)
+  const { peer: server, id } = cluster.at(0)
+  for (const index of [0, 1]) await server.pin(testCid(index), { name: `old-${index}.txt` })
+  await cluster.clock.advance(5_000)
+  const { peer, texts } = await recording(cluster, options)
+  const expectNewest = async (...expected: unknown[]): Promise<void> => {
+    await cluster.until(() => expect(peer.pinCount()).toBe(server.pinCount()))
+    await cluster.clock.advance(31_000)
+    expect(texts().filter((text) => text.includes('.txt')).slice(0, expected.length)).toEqual(expected)
+  }
+  await cluster.network.connectAll()
+  await expectNewest(expect.stringMatching(/^Caught up: “old-..txt”, “old-..txt” were added or changed earlier$/))
+  await server.pin(testCid(2), { name: 'live.txt' })
+  await expectNewest('Added “live.txt”')
+
+  cluster.network.partition([id], [peer.peerId])
+  await server.unpin(testCid(0))
+  await server.unpin(testCid(1))
+  await server.pin(testCid(3), { name: 'missed.txt' })
+  await cluster.clock.advance(60_000)
+  cluster.network.heal()
+  await expectNewest(
+    expect.stringMatching(/^Caught up: “old-..txt”, “old-..txt” were removed earlier$/),
+    'Caught up: “missed.txt” was added or changed earlier'
+  )
+  await server.unpin(testCid(2))
+  await expectNewest('Removed “live.txt”')
+})
+
+it('does not date an old upload to the end of a partition in which the peer kept some connections', async () => {
+  const cluster = await runningCluster(2)
+  const [near, far] = [cluster.at(0), cluster.at(1)]
+  const { peer, texts } = await recording(cluster)
+  await cluster.network.connectAll()
+  await cluster.clock.advance(31_000)
+  cluster.network.partition([near.id, peer.peerId], [far.id])
+  await far.peer.pin(testCid(0), { name: 'missed.txt' })
+  await cluster.clock.advance(660_000)
+  cluster.network.heal()
+  await far.peer.pin(testCid(1), { name: 'live.txt' })
+  await cluster.until(() => expect(peer.pinCount()).toBe(2))
+  expect(texts()).toEqual(
+    expect.arrayContaining(['Caught up: “missed.txt” was added or changed earlier', 'Added “live.txt”'])
+  )
 })
 
 it('records new and removed servers and the storage use, and keeps both across a restart', async () => {
