@@ -7,6 +7,7 @@ import type { SettingsHost } from '../../src/api/routes/settings.ts'
 import { within } from '../../src/base/async/signals.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { systemClock } from '../../src/base/component.ts'
+import { profileOf } from '../../src/cluster/members/peer-profile.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
 import { webPageWarning, whyNoUploadTokens } from '../../src/config/open-apis.ts'
@@ -25,7 +26,7 @@ import { diskSpace } from '../system/disk-free.ts'
 import type { ConfigFile } from './config-file.ts'
 
 export interface SettingsComponents {
-  readonly cluster: Pick<ClusterPeer, 'storage' | 'context'>
+  readonly cluster: Pick<ClusterPeer, 'storage' | 'context' | 'members'>
   readonly config: () => Config
   readonly file: ConfigFile
   readonly folder: Folder
@@ -85,6 +86,12 @@ async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise
   return devices.size === 0 ? undefined : sum
 }
 
+const hasLegacyPeers = (cluster: SettingsComponents['cluster']): boolean =>
+  cluster.members().some(({ id }) => {
+    const { kind, verifies } = profileOf(cluster.context.monitor, id)
+    return kind === 'go' || (kind === 'server' && !verifies)
+  })
+
 export const settingsHost = (
   { cluster, config, file, folder, history, webhook, heartbeat }: SettingsComponents
 ): SettingsHost => ({
@@ -107,6 +114,7 @@ export const settingsHost = (
       cluster_name: config().consensus.raft === undefined ? config().consensus.crdt.clusterName : undefined,
       store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
       scrubs: config().cluster.replication.scrubInterval > 0,
+      has_legacy_peers: hasLegacyPeers(cluster),
       storage_used: storage && Number(storage.repoSize),
       storage: storage && storageUseOf(storage),
       disk,

@@ -65,6 +65,9 @@ export const settingsJson = object({
   cluster_name: optional(text).about('absent with Raft, and up to pinswarm 0.3.0'),
   store: choice(['helia', 'kubo']).about('`helia` is the embedded store'),
   scrubs: optional(boolean).about('whether the server hashes its copies regularly. Absent up to pinswarm 0.5.0'),
+  has_legacy_peers: optional(boolean).about(
+    'whether the last ping of a member came from Go IPFS Cluster, or from pinswarm 0.3.0 or older. Absent up to pinswarm 0.5.0'
+  ),
   storage_used: optional(integer).about('in bytes, with the bin and garbage'),
   storage: optional(object({
     capacity: integer.about('the storage limit in bytes, or less if the disk fills up first'),

@@ -17,6 +17,7 @@ test('settings ask for the admin token and take effect, and a tab keeps its hist
   await page.goto(`${node.base}/webui/#/settings`)
   await expect(page.getByLabel('Name', { exact: true })).toBeDisabled()
   await expect(page.getByText('CLUSTER_PEERNAME sets this')).toBeVisible()
+  await expect(page.getByRole('main')).not.toContainText(/Go peers|kubo/)
 
   await page.getByLabel('Storage limit').fill('25 MB')
   await page.getByRole('button', { name: 'Save storage limit' }).click()

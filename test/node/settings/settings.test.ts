@@ -19,6 +19,7 @@ import type { ClientOptions } from '../../../src/api/client/request-sender.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import { tokensApi } from '../../../src/api/definitions/tokens.ts'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import { withSection } from '../../../src/config/document.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
@@ -59,6 +60,14 @@ async function started (extra: Environment = {}, blocks?: string) {
   const document = async (): Promise<JsonObject> => JSON.parse(await readFile(folder.config, 'utf8')) as JsonObject
   return { folder, peer, url, as, pinswarm, document, admin: as({ token: await localToken(folder, 'admin') }) }
 }
+
+it('mentions Go peers only if a member sends their kind of ping', async () => {
+  const { peer, pinswarm } = await started()
+  expect(await pinswarm('settings', 'set', 'repair=on')).toMatch(/every trusted server\.\n$/)
+  const { monitor } = (peer.cluster as ClusterPeer).context
+  vi.spyOn(monitor, 'latestPing').mockReturnValue({ peerName: 'go', ipfsAddresses: [] })
+  expect(await pinswarm('settings', 'set', 'repair=on')).toContain('Go peers and pinswarm 0.2.0 need')
+})
 
 it('changes take effect without a restart, and the file keeps its other keys, its mode and its link', async () => {
   const { folder, peer, url, admin, pinswarm, document } = await started({ CLUSTER_REPLICATION_GRACEPERIOD: '1m' })

@@ -137,14 +137,11 @@ The limits do not apply to pings, changes to the list of files, audits, the APIs
       if (row !== undefined) return { ...all, ...row.parse(text) }
       throw new UsageError(`expected NAME=VALUE, where NAME is one of ${[...rows.keys()].join(', ')}`)
     }, {})
-    await out.value<Json>(
-      await clientOf(settingsApi, client, { signal }).settingsChange({ body: changes }),
-      formatSettings
-    )
+    const settings = await clientOf(settingsApi, client, { signal }).settingsChange({ body: changes })
+    await out.value<Json>(settings, formatSettings)
     if (changes.repair === true) {
-      err(
-        'Turn repair on for every trusted server. Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.\n'
-      )
+      const legacy = ' Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.'
+      err(`Turn repair on for every trusted server.${settings.has_legacy_peers === false ? '' : legacy}\n`)
     }
     if (changes.repair === false) err('The cluster keeps repairing as long as another trusted server has repair on.\n')
   }

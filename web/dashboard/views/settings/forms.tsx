@@ -97,7 +97,9 @@ export function CopiesForm ({ settings: { values, read_only: readOnly }, save }:
   )
 }
 
-export function RepairForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+export function RepairForm ({ settings, save }: SectionProps): JSX.Element {
+  const { values, read_only: readOnly, has_legacy_peers: hasLegacyPeers = true } = settings
+  const legacyHint = hasLegacyPeers ? ' Go peers and pinswarm 0.2.0 then need disable_repinning: true.' : ''
   const [repair, setRepair] = useState(values.repair)
   return (
     <SettingForm
@@ -110,7 +112,7 @@ export function RepairForm ({ settings: { values, read_only: readOnly }, save }:
         label="Repair automatically"
         checked={repair}
         onChange={setRepair}
-        hint="Replaces the copies of a machine that stays offline. The cluster repairs as long as one trusted machine has this on. Go peers and pinswarm 0.2.0 then need disable_repinning: true."
+        hint={`Replaces the copies of a machine that stays offline. The cluster repairs as long as one trusted machine has this on.${legacyHint}`}
       />
     </SettingForm>
   )
