@@ -24,6 +24,7 @@ export function invitationOf (
   const { clusterName, trustedPeers } = crdt
   return {
     clusterName,
+    inviter: cluster.peername,
     secret: cluster.secret,
     ...raft === undefined ? {} : { isRaft: true },
     ...rewards === undefined ? {} : { payer: rewards.payer },

@@ -33,6 +33,11 @@ export interface InvitationKey {
 export interface JoinLink {
   readonly clusterName: string
   /**
+   * The name of the machine that created the link, shortened for display. Nothing proves it. Absent in links of 0.5.0
+   * and earlier.
+   */
+  readonly inviter?: string | undefined
+  /**
    * The cluster secret as 64 hex characters. If the link has neither this field nor `invitation`, the joining user is
    * prompted for the secret.
    */
@@ -81,6 +86,20 @@ const maxLength = 2 ** 20
 const maxAddresses = 64
 /** Maximum number of trusted peers in a link. A link with more would exceed `maxLength`. */
 const maxTrusted = 12_000
+/** The maximum size of the inviter's name in bytes of UTF-8, which keeps the QR code of a link small. */
+const maxInviterSize = 32
+
+/** Removes the characters that are invisible, or that change the direction or the line of the text around them. */
+export const displayName = (name: string): string => name.replaceAll(/\s+/g, ' ').replaceAll(/\p{C}/gu, '').trim()
+
+/** Returns the inviter's name as a link carries it, or undefined if nothing is left of it. */
+function inviterOf (name: unknown): string | undefined {
+  if (typeof name !== 'string') return undefined
+  // A link that contains U+FFFD counts as damaged.
+  const text = displayName(name.replaceAll('\uFFFD', ''))
+  const fitting = (size: number): string => text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(size)).read)
+  return (fitting(maxInviterSize) === text ? text : `${fitting(maxInviterSize - 3)}…`) || undefined
+}
 
 /**
  * Encodes the URL fragment of a link, without the `#`. Throws InvalidJoinLinkError if there are too many trusted peers.
@@ -88,7 +107,13 @@ const maxTrusted = 12_000
 export function encodeJoinFragment (link: JoinLink): string {
   const { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication, copies } =
     link
-  const shared = { a: addresses.map(String), g: link.isSelfSigned || undefined, r: role, p: payer }
+  const shared = {
+    a: addresses.map(String),
+    g: link.isSelfSigned || undefined,
+    r: role,
+    p: payer,
+    i: inviterOf(link.inviter)
+  }
   const light = allowLightPeers ? { l: true } : {}
   if (link.invitation !== undefined) {
     const { key, clusterKey, expiresAt } = link.invitation
@@ -105,7 +130,7 @@ export function encodeJoinFragment (link: JoinLink): string {
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
     ...shared,
-    // Earlier releases ignore the fields `e`, `c` and `m`, so these fields do not require a new link version.
+    // Earlier releases ignore the fields `e`, `c`, `m` and `i`, so these fields do not require a new link version.
     e: replication && (replication === 'repair' ? 1 : 2),
     c: copies,
     m: link.memberListKey,
@@ -148,8 +173,10 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
   if (memberListKey !== undefined && (typeof memberListKey !== 'string' || !isListKey(memberListKey))) {
     throw new InvalidJoinLinkError(damaged)
   }
+  const inviter = inviterOf(fields['i'])
   return {
     clusterName,
+    ...inviter === undefined ? {} : { inviter },
     secret,
     role,
     allowLightPeers: light === true,

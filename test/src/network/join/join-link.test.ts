@@ -9,10 +9,12 @@ import { describe, expect, it } from 'vitest'
 import type { JoinLink } from '../../../../src/network/join/join-link.ts'
 import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../../../../src/network/join/join-link.ts'
 import { testPeer } from '../../../contract/values.ts'
+import { decodeJoinLink as decodeAs030 } from './decoder-0.3.0.ts'
 
 const secret = 'ab'.repeat(32)
 const link: JoinLink = {
   clusterName: 'my cluster',
+  inviter: 'home-nas',
   secret,
   addresses: [multiaddr(`/dns4/node.example/tcp/443/tls/ws/p2p/${testPeer(1).toString()}`)],
   role: 'reader',
@@ -44,12 +46,37 @@ describe('join links', () => {
 
   it('omits the secret from a link with an invitation key, and rejects malformed keys', () => {
     const invitation = { key: 'cd'.repeat(32), clusterKey: 'a'.repeat(16), expiresAt: 2e12 }
-    expect(decodeJoinLink(encodeJoinFragment({ ...link, invitation }))).toMatchObject({ invitation, secret: undefined })
+    expect(decodeJoinLink(encodeJoinFragment({ ...link, invitation }))).toMatchObject({
+      invitation,
+      inviter: 'home-nas',
+      secret: undefined
+    })
     const fields = { ...valid, v: 3, s: undefined, k: invitation.key, h: invitation.clusterKey }
     expect(decodeJoinLink(fragmentOf(fields))?.invitation).toEqual({ ...invitation, expiresAt: undefined })
     for (const change of [{ k: 'cd' }, { h: '../other' }, { x: '1' }, { x: 1e300 }, { s: secret }, { m: '../key' }]) {
       expect(() => decodeJoinLink(fragmentOf({ ...fields, ...change }))).toThrow(InvalidJoinLinkError)
     }
+  })
+
+  it.each<[unknown, string | undefined]>([
+    [undefined, undefined],
+    [7, undefined],
+    [' \u200B ', undefined],
+    ['home\n\u202Enas\u001B', 'home nas'],
+    ['x'.repeat(32), 'x'.repeat(32)],
+    ['🦆'.repeat(100), `${'🦆'.repeat(7)}…`]
+  ])('reads the inviter %j as short, visible text', (name, shown) => {
+    expect(decodeJoinLink(fragmentOf({ ...valid, i: name }))?.inviter).toBe(shown)
+  })
+
+  it('keeps a link short and readable by earlier releases, whatever the name of the inviter', () => {
+    const without = encodeJoinFragment({ ...link, inviter: undefined })
+    const names = fc.array(fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('\uFFFD', '\uD800', '"}', '\\')))
+    fc.assert(fc.property(names, (parts) => {
+      const fragment = encodeJoinFragment({ ...link, inviter: parts.join('') })
+      expect(fragment.length - without.length).toBeLessThan(96)
+      expect(plain(decodeAs030(fragment))).toEqual(plain(decodeAs030(without)))
+    }))
   })
 
   it('returns undefined for fragments that are not join links', () => {

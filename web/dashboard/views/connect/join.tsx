@@ -1,7 +1,7 @@
 /** The join screen: shows the contents of a join link and joins the cluster. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { JoinLink } from '../../../../src/network/join/join-link.ts'
+import { displayName, type JoinLink } from '../../../../src/network/join/join-link.ts'
 import { missingApis } from '../../../check-page.ts'
 import { defaultCopyMax } from '../../../ipfs/idle-replication.ts'
 import type { WebPeer } from '../../../web-peer.ts'
@@ -87,6 +87,24 @@ function Terms ({ link }: { readonly link: JoinLink }): JSX.Element {
   )
 }
 
+/** Prefers the inviter's name if the cluster has the default name, which tells a guest nothing. */
+const titleOf = ({ clusterName, inviter }: JoinLink): string =>
+  clusterName === 'ipfs-cluster' && inviter !== undefined
+    ? `Join the cluster of ${inviter}`
+    : `Join ${displayName(clusterName)}`
+
+function Lead ({ link: { clusterName, inviter } }: { readonly link: JoinLink }): JSX.Element {
+  return (
+    <>
+      {inviter === undefined ? 'Use this cluster’s files' : (
+        <>
+          The machine “<bdi>{inviter}</bdi>” invites you to use the files of “<bdi>{displayName(clusterName)}</bdi>”
+        </>
+      )} on this device. There is nothing to install, and it runs only while this page is open.
+    </>
+  )
+}
+
 function TechnicalDetails ({ link }: { readonly link: JoinLink }): JSX.Element {
   const { invitation } = link
   return (
@@ -102,6 +120,7 @@ function TechnicalDetails ({ link }: { readonly link: JoinLink }): JSX.Element {
           ['Browser copies', `${link.allowLightPeers ? 'Count' : 'Do not count'} toward a file’s number of copies`]
         ]}
       />
+      <p class="field-note">The names on this page come from the link, and are not verified.</p>
       {invitation === undefined && (
         <p class="field-note">
           The link does not enforce your role. Only <code>trusted_peers</code> on the other machines does.
@@ -148,8 +167,8 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   }
   return (
     <ConnectFrame
-      title={`Join ${link.clusterName}`}
-      lead="Use this cluster’s files on this device. There is nothing to install, and it runs only while this page is open."
+      title={titleOf(link)}
+      lead={<Lead link={link} />}
     >
       <Terms link={link} />
       {missing.length > 0

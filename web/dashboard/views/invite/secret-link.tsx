@@ -32,7 +32,8 @@ async function createInvitation (
   if (session.peer !== undefined) {
     // A browser peer invites others with the link that it used to join, but without the secret.
     const { joined } = session.peer
-    return { link: { ...joined, role: role ?? joined.role, secret: undefined }, joinPage: undefined }
+    const { peerName: inviter } = await session.client.id({ signal })
+    return { link: { ...joined, inviter, role: role ?? joined.role, secret: undefined }, joinPage: undefined }
   }
   const client = session.inviter?.() ?? session.client
   const joinPage = await clientOf(joinPageApi, client.json, { signal }).joinPage().catch(() => undefined)
