@@ -1,8 +1,10 @@
-/** The names of the cluster and of the machine that the dashboard shows. */
+/** The names of the cluster and of the machines that the dashboard shows. */
 import { clientOf } from '../../src/api/client/client-of.ts'
 import { settingsApi } from '../../src/api/definitions/settings.ts'
+import { machineName } from '../../src/cluster/members/machine-name.ts'
+import { inventoryOf } from './session/inventory.ts'
 import type { Session } from './session/session.ts'
-import { useInterval, useLoaded, useMembers, valueOf } from './ui/hooks.ts'
+import { useChanges, useInterval, useLoaded, useMembers, valueOf } from './ui/hooks.ts'
 
 export interface Names {
   /** The cluster's name. Undefined with Raft, Go peers and older releases. */
@@ -27,4 +29,16 @@ export function useNames (session: Session): Names {
     cluster: valueOf(cluster),
     machine: members.nameOf(members.self) || (peer === undefined ? title : 'This browser')
   }
+}
+
+/**
+ * Returns a function that names a machine by its peer ID. A peer that has joined recently knows no names of offline
+ * machines, but the inventory of a server does.
+ */
+export function useMachineName (session: Session): (peer: string) => string {
+  const members = useMembers(session)
+  const { state } = useChanges(inventoryOf(session))
+  const peers = state.kind === 'loaded' ? state.inventory.peers : []
+  const reported = new Map(peers.map(({ id, peername }) => [id, peername]))
+  return (peer) => machineName(peer, members.nameOf(peer) || reported.get(peer))
 }

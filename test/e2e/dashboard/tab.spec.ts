@@ -1,6 +1,9 @@
 /** Tests the dashboard with a peer running in the tab, starting from a join link. */
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
+import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import { idOf, type PeerProcess } from '../../processes.ts'
 import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
 import { ctl, expect, root, statusesOf, test } from '../support/fixtures.ts'
@@ -51,6 +54,41 @@ test('a tab that joins by link can add and unpin files, and keeps its pins after
   await page.getByRole('button', { name: 'Undo' }).click()
   await expect.poll(async () => await ctl(node, 'pin', 'ls')).toContain(cid)
   expect(errors).toEqual([])
+})
+
+test('a phone that joins late sees who invited it, that it is connecting, and the earlier files and machines', async ({ page, cluster }) => {
+  const node = await cluster.peer('home-nas')
+  const other = await cluster.peer('office-mini', {}, ['--bootstrap', (await idOf(node)).addresses.join()])
+  const client = new ClusterClient({ url: node.base })
+  await expect.poll(async () => await client.metrics('freespace')).toHaveLength(2)
+  const options = { name: 'old.txt', replicationFactorMin: 2, replicationFactorMax: 2 }
+  const [added] = await toArray(client.add([{ kind: 'file', path: 'old.txt', content: new Blob(['old']) }], options))
+  await other.stop()
+  const link = decodeJoinLink((await client.invite()).fragment)
+  if (link === undefined) throw new Error('the server returned no join link')
+
+  await page.setViewportSize({ width: 375, height: 740 })
+  await openLink(page, node, encodeJoinFragment({ ...link, secret: cluster.secret }))
+  await expect(page.getByRole('heading', { name: 'Join the cluster of home-nas' })).toBeVisible()
+  await expect(page.getByText('“home-nas” invites you to use the files of “ipfs-cluster”')).toBeVisible()
+  await expectAccessible(page)
+  const headings = await page.evaluateHandle(() => {
+    const seen = new Set<string>()
+    new MutationObserver(() => seen.add(document.querySelector('.summary h1')?.textContent ?? ''))
+      .observe(document.body, { subtree: true, childList: true, characterData: true })
+    return seen
+  })
+  await page.getByRole('button', { name: 'Join' }).click()
+  await expect(page.getByText('Caught up: “old.txt” was added or changed earlier')).toBeVisible()
+  await expect(page.getByRole('heading', { level: 1 })).toContainText('1 item')
+  const shown = await headings.evaluate((seen) => [...seen].join('\n'))
+  expect(shown).toContain('Connecting to the cluster…')
+  expect(shown).not.toMatch(/unknown|reaches no/)
+
+  await page.goto(`${node.base}/webui/#/pins/${String(added?.cid)}`)
+  const table = page.getByRole('region', { name: 'Status on each machine' })
+  await expect(table.getByRole('row', { name: 'office-mini' })).toContainText('unreachable')
+  expect(await table.evaluate(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)).toBe(0)
 })
 
 test('asks for the secret if the link omits it, and asks again after a reload unless it was saved', async ({ page, cluster }) => {

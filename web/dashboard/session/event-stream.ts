@@ -18,6 +18,8 @@ export interface LiveSource {
    * @default such changes trigger no probe
    */
   readonly recheckAfter?: number | undefined
+  /** Returns true while the peer's first attempt to connect still runs, which extends `recheckAfter`. */
+  readonly isConnecting?: (() => boolean) | undefined
 }
 
 export interface LiveOptions {
@@ -121,12 +123,16 @@ export class LiveStream implements Live {
     // The timer below fires if the peer is slow to answer `probe`. With a remote peer, it aborts the connection
     // attempt, which is then retried. With a peer in this browser, it shows the offline state while the attempt keeps
     // waiting for a cluster peer.
-    const { recheckAfter } = this.#source
-    const slowProbe = setTimeout(() => {
-      if (recheckAfter === undefined) return broken.abort(new Error(noResponse))
-      this.#failure = new IsolatedError()
-      this.#set('offline')
-    }, recheckAfter ?? maxDelay)
+    const { recheckAfter, isConnecting } = this.#source
+    const onSlowProbe = (): void => {
+      if (recheckAfter === undefined) broken.abort(new Error(noResponse))
+      else if (isConnecting?.() === true) slowProbe = setTimeout(onSlowProbe, recheckAfter)
+      else {
+        this.#failure = new IsolatedError()
+        this.#set('offline')
+      }
+    }
+    let slowProbe = setTimeout(onSlowProbe, recheckAfter ?? maxDelay)
     try {
       // Treats a successful probe as a sign that the stream is open, because the stream sends nothing until an event
       // occurs.

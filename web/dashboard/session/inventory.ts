@@ -5,6 +5,7 @@ import { membersOf } from './members.ts'
 import type { Session } from './session.ts'
 
 /**
+ * - `loading`: there is no response yet. In a tab, that includes the wait for its first server.
  * - `unsupported`: the peer is a Go peer or pinswarm 0.2.0.
  * - `failed`: the last request failed, so the safety of files is unknown. A tab gets a 503 error if no server responds.
  */
@@ -15,6 +16,9 @@ export type InventoryState =
 
 /** The delays in ms between requests. */
 const delays = { afterEvent: 300, changing: 2_000, settled: 10_000, hidden: 60_000 }
+
+/** The longest time in ms for which a tab waits for the first ping of a server. */
+const maxConnectingTime = 30_000
 
 const isChanging = ({ measuring, states, peers }: Inventory): boolean =>
   measuring || states.pending.files > 0 || peers.some(({ fetching }) => fetching > 0)
@@ -28,6 +32,7 @@ export class InventoryWatch {
   #dueAt = Infinity
   /** The number of requests that still follow an event closely. The first may be served from an older scan. */
   #followUps = 0
+  readonly #createdAt = performance.now()
 
   constructor (session: Session) {
     this.#session = session
@@ -64,15 +69,27 @@ export class InventoryWatch {
     this.#timer = setTimeout(() => void this.#fetch(), delay)
   }
 
+  /** Returns true if a tab cannot ask a server yet, because it has only just started. */
+  #isConnecting (): boolean {
+    const connection = this.#session.peer?.connection
+    return this.state.kind === 'loading' && (connection === 'connecting' || connection === 'connected')
+      && performance.now() - this.#createdAt < maxConnectingTime
+      && membersOf(this.#session).all.every(({ isTab, state }) => isTab || state !== 'present')
+  }
+
   async #fetch (): Promise<void> {
     this.#dueAt = Infinity
     if (this.#listeners.size === 0 || this.state.kind === 'unsupported') return
     const { signal } = this.#request = new AbortController()
     this.#followUps--
+    const isConnecting = this.#isConnecting()
     try {
       this.state = { kind: 'loaded', inventory: await this.#session.client.inventory({ signal }) }
     } catch (error) {
-      if (!signal.aborted) this.state = httpStatus(error) === 404 ? { kind: 'unsupported' } : { kind: 'failed', error }
+      const status = httpStatus(error)
+      if (!signal.aborted && !(isConnecting && status === 503)) {
+        this.state = status === 404 ? { kind: 'unsupported' } : { kind: 'failed', error }
+      }
     }
     this.#request = undefined
     const { state } = this

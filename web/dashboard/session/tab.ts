@@ -37,7 +37,8 @@ export function tabSession (
         }
       }
     },
-    recheckAfter: 4_000
+    recheckAfter: 4_000,
+    isConnecting: () => peer.connection === 'connecting'
   })
   const running = live.run()
   peer.addEventListener('peer:failed', ({ detail }) => {

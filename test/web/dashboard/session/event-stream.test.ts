@@ -165,6 +165,20 @@ describe('LiveStream', () => {
     expect(live.failure).toBeUndefined()
   })
 
+  it('stays in the connecting state until the first attempt of the peer has ended', async () => {
+    const member = Promise.withResolvers<undefined>()
+    const states: string[] = []
+    const { live, until } = start({
+      probe: async () => await member.promise,
+      recheckAfter: 1,
+      isConnecting: () => states.push(live.state) < 3
+    })
+    await until('offline')
+    expect(states).toEqual(['connecting', 'connecting', 'connecting'])
+    member.resolve(undefined)
+    await until('live')
+  })
+
   it('rechecks the connection when a peer disconnects, and goes offline if no peer is left', async () => {
     let members = 1
     const probe = async ({ signal }: AbortOptions): Promise<void> => {

@@ -29,6 +29,8 @@ const tick = 3_000
 /** The interval in ms at which the free space is polled while no pin changes. */
 const spaceInterval = 30_000
 
+const connecting: Headline = { tone: 'idle', sentence: 'Connecting to the cluster…', short: 'Connecting…', notes: [] }
+
 function useKnowledge (session: Session): Knowledge {
   const watch = inventoryOf(session)
   const [knowledge, setKnowledge] = useState<Knowledge>(watch.state)
@@ -117,7 +119,9 @@ export function useHealth (session: Session): Health {
   const knowsOthers = knowledge.kind !== 'outdated'
     && (situation === undefined || (situation.kind === 'isolated' && !isTab))
   const machines = knowsOthers ? machinesOf({ self, members, inventory, spaces }) : []
-  const headline = headlineOf(knowledge, machines, { describe: problemText })
+  const headline = isTab && knowledge.kind === 'loading'
+    ? connecting
+    : headlineOf(knowledge, machines, { describe: problemText })
   return {
     headline: situation === undefined ? headline : situationHeadline(situation, headline),
     situation,

@@ -21,7 +21,6 @@ import {
   formatProgress,
   formatTime,
   Loading,
-  MiddleText,
   Panel,
   plural,
   Progress,
@@ -33,6 +32,7 @@ import {
 } from '../../ui/index.ts'
 import { Shortlist } from '../../ui/shortlist.tsx'
 import { statusLabel, toneOf } from '../../ui/status.tsx'
+import { useMachineName } from '../../use-names.ts'
 import { labelOf } from '../pins/row-text.ts'
 import type { Statuses } from './details.ts'
 
@@ -101,7 +101,7 @@ const columns: ReadonlyArray<Column<Row>> = [
     title: 'Machine',
     cell: ({ peer, name, isTab, isSelf }) => (
       <span class="holder">
-        <strong>{name === '' ? <MiddleText text={peer} tail={6} /> : name}</strong>
+        <strong dir="auto" title={peer}>{name}</strong>
         {isTab && <Tag>tab</Tag>}
         {isSelf && <Tag>this one</Tag>}
       </span>
@@ -119,6 +119,7 @@ const columns: ReadonlyArray<Column<Row>> = [
     key: 'since',
     title: 'Since',
     numeric: true,
+    wideOnly: true,
     cell: ({ info, isUnreachable }) =>
       isUnreachable || info === undefined || info.status === 'remote'
         ? ''
@@ -138,7 +139,13 @@ function rankOf ({ info, isTab, isUnreachable }: Row): number {
  * Returns the table rows: one for each queried peer, and one for each allocated server that has stopped sending pings.
  * A large cluster adds the other servers that lack their copy. Browser peers that have left are omitted.
  */
-function rowsOf (pin: Pin, statuses: Statuses, members: Members, missing: Copies['missing'] = {}): readonly Row[] {
+function rowsOf (
+  pin: Pin,
+  statuses: Statuses,
+  members: Members,
+  nameOf: (peer: string) => string,
+  missing: Copies['missing'] = {}
+): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {
     const member = members.get(peer)
     const isSilent = member?.state === 'silent'
@@ -148,7 +155,7 @@ function rowsOf (pin: Pin, statuses: Statuses, members: Members, missing: Copies
       : info.status === 'cluster_error' || (isSilent && info.status !== 'remote')
     return {
       peer,
-      name: info === undefined || info.peerName === '' ? member?.name ?? '' : info.peerName,
+      name: info === undefined || info.peerName === '' ? nameOf(peer) : info.peerName,
       info,
       isTab: member?.isTab === true,
       isSelf: peer === members.self,
@@ -215,6 +222,7 @@ export interface PinHoldersProps {
 
 export function PinHolders ({ session, pin, statuses, progress, onRetry, onQueryAll }: PinHoldersProps): JSX.Element {
   const members = useMembers(session)
+  const nameOf = useMachineName(session)
   const copies = useCopies(session, pin, statuses)
   if (statuses.kind === 'loading') {
     return (
@@ -231,7 +239,7 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry, onQuery
     )
   }
   const isPartial = onQueryAll !== undefined && statuses.value.size <= 1
-  const rows = rowsOf(pin, statuses.value, members, copies?.missing)
+  const rows = rowsOf(pin, statuses.value, members, nameOf, copies?.missing)
     .filter(({ info }) => !members.isLarge || (info?.status !== 'remote' && !(isPartial && info?.status === 'pinned')))
   const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
@@ -260,8 +268,7 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry, onQuery
       )}
       {sharing.map((peers) => (
         <p key={peers[0]} class="muted">
-          {new Intl.ListFormat('en').format(peers.map((peer) => members.nameOf(peer) || peer.slice(-6)).toSorted())}
-          {' '}
+          {new Intl.ListFormat('en').format(peers.map(nameOf).toSorted())}{' '}
           run on the same computer, so one failure could destroy {peers.length === 2 ? 'both' : 'all'} of their copies.
         </p>
       ))}

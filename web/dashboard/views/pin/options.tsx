@@ -17,9 +17,9 @@ import {
   MiddleText,
   Panel,
   plural,
-  toast,
-  useMembers
+  toast
 } from '../../ui/index.ts'
+import { useMachineName } from '../../use-names.ts'
 import type { OptionsError } from '../pin-options.tsx'
 import { draftOf, OptionsFields, requestFrom } from '../pin-options.tsx'
 
@@ -41,7 +41,7 @@ const names: Readonly<Record<Pin['type'], string>> = {
 export function PinFacts (
   { session, pin, size }: { readonly session: Session, readonly pin: Pin, readonly size: number | undefined }
 ): JSX.Element {
-  const members = useMembers(session)
+  const nameOf = useMachineName(session)
   const metadata = Object.entries(pin.metadata)
   return (
     <Panel title="Options">
@@ -56,8 +56,8 @@ export function PinFacts (
                 'Assigned to',
                 <ul key="to" class="ids">
                   {pin.allocations.map((peer) => (
-                    <li key={peer.toString()}>
-                      {members.nameOf(peer.toString()) || <MiddleText text={peer.toString()} tail={6} />}
+                    <li key={peer.toString()} title={peer.toString()}>
+                      {nameOf(peer.toString())}
                     </li>
                   ))}
                 </ul>
