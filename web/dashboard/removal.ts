@@ -14,7 +14,7 @@ export type NamesByCid = ReadonlyMap<string, NameState>
 const inspectTimeout = 5_000
 
 const restorable =
-  'Removed files stay restorable for 30 days, unless the space is needed. kubo and browsers may delete them sooner.'
+  'Removed files stay restorable for 30 days, unless the space is needed. Some machines may delete them sooner.'
 
 const ask = async (title: string, notes: ReadonlyArray<string | false>): Promise<boolean> =>
   await confirm({ title, text: [...notes, restorable].filter(Boolean).join(' '), action: 'Remove', danger: true })

@@ -38,6 +38,10 @@ test('settings ask for the admin token and take effect, and a tab keeps its hist
   await dialog.getByRole('button', { name: 'Revoke' }).click()
   await expect.poll(async () => await readFile(join(node.folder, 'tokens.json'), 'utf8')).not.toContain('backup')
 
+  await page.getByRole('link', { name: 'Removed files' }).click()
+  await expect(page.getByText('No removed files to restore')).toBeVisible()
+  await expect(page.getByRole('main')).not.toContainText('kubo')
+
   const tab = await tabs.open(browser)
   await joinTab(tab, { join: await cluster.link([node]) })
   await tab.evaluate(async () => await lab.addBytes('notes.txt', new Uint8Array([1])))

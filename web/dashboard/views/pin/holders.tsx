@@ -81,7 +81,7 @@ function Status (row: Row): JSX.Element {
           {row.isPinging
             ? 'does not respond'
             : lastSeen === undefined
-            ? 'never seen'
+            ? 'never seen from here'
             : `last seen ${formatAge(lastSeen)} ago`}
         </p>
       </div>

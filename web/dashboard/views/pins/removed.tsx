@@ -12,7 +12,7 @@ import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Button, Empty, ErrorState, formatCount, formatTime, LinkButton, Loading } from '../../ui/index.ts'
-import { Notice, Panel, plural, shorten, Table, useLoaded, ViewHead } from '../../ui/index.ts'
+import { Notice, Panel, plural, shorten, Table, useLoaded, valueOf, ViewHead } from '../../ui/index.ts'
 
 const limit = 500
 
@@ -123,11 +123,13 @@ function Body ({ session }: { readonly session: Session }): JSX.Element {
 }
 
 export function RemovedView ({ session }: { readonly session: Session }): JSX.Element {
+  const [storage] = useLoaded(session, 'storage', async (signal) => await session.client.storage({ signal }))
+  const kuboNote = valueOf(storage)?.kind === 'kubo' ? ' kubo keeps them until its next garbage collection.' : ''
   return (
     <div class="view">
       <ViewHead
         title="Recently removed"
-        note="Removed files stay restorable for 30 days, unless the space is needed or the bin is emptied. kubo keeps them until its next garbage collection."
+        note={`Removed files stay restorable for 30 days, unless the space is needed or the bin is emptied.${kuboNote}`}
       >
         <LinkButton icon="back" href={pinListOf(session).href}>Files</LinkButton>
       </ViewHead>
