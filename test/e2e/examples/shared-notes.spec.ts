@@ -33,9 +33,10 @@ async function joinWith (browser: Browser, link: string) {
   const page = await (await browser.newContext()).newPage()
   const sockets: Array<{ close: () => Promise<void> }> = []
   let isOnline = true
-  await page.context().routeWebSocket(/./, async (socket) => {
+  await page.context().routeWebSocket(/./, (socket) => {
     if (isOnline) sockets.push(socket, socket.connectToServer())
-    else await socket.close()
+    // A mocked socket that closes before it opens emits no error, so the dial would wait for its timeout.
+    else socket.onMessage(() => void socket.close())
   })
   page.on('dialog', (dialog) => void dialog.accept())
   await page.goto(link)
