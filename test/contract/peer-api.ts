@@ -156,7 +156,9 @@ export function peerApiContract (name: string, open: () => Promise<PeerFixture>)
         throw error
       }
       await expect(peer.put(failing())).rejects.toBe(error)
-      expect(await collect(peer.pins())).toEqual([])
+      await expect(collect(peer.add(failing()))).rejects.toBe(error)
+      await expect(peer.names.publish('failed', failing())).rejects.toBe(error)
+      expect([await collect(peer.pins()), await peer.names.get('failed')]).toEqual([[], undefined])
     })
 
     it('gives the Blob of a version a type, but none that runs as a page', async () => {

@@ -86,7 +86,7 @@ const withProcesses = [
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
 const withLongWaits = [
   'node/{peer,peer-api,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
-  'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk}',
+  'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk,stream-uploads}',
   'node/transport/{bitswap,bulk,hostile-member,large-mesh,libp2p,relay,transport,webrtc}'
 ]
 const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync', 'node/system/disk-free']

@@ -32,8 +32,9 @@ import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
 import { type Call, type ClientOptions, type Method, RequestSender, unreadable } from './request-sender.ts'
 import { checked, existingFromJson, valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
+import { yieldWithStreams } from './streams/upload-streams.ts'
 import type { ClientResponse } from './transport.ts'
-import { prepareUpload } from './upload.ts'
+import { prepareUpload, type UploadEntries } from './upload.ts'
 
 const gcQuery = (local = false, force = false): URLSearchParams =>
   new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
@@ -328,14 +329,14 @@ export class JsonClient {
 
   /** Uploads files, and yields each entry once it is added. The root is yielded last. */
   add (input: AddInput, options: AddCallOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#add(entriesOf(input), options)
+    return yieldWithStreams(entriesOf(input), options, (entries) => this.#add(entries, options))
   }
 
   async *#add (
-    given: ReturnType<typeof entriesOf>,
+    entries: UploadEntries,
     { signal, onUpload, ...add }: AddCallOptions
   ): AsyncGenerator<JsonObject> {
-    const upload = await prepareUpload(await given, { onUpload, signal })
+    const upload = await prepareUpload(entries, { onUpload, signal })
     const call: Call = { signal, query: addQuery(add), ...upload.call }
     const isStreamed = add.streamChannels ?? true
     try {

@@ -1,7 +1,9 @@
 /** The forms in which an application can pass the content of a version. */
 import { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../../base/component.ts'
 import type { NameSource } from '../../../content/versions/names.ts'
 import { type AddInput, entriesOf, singleRootOf } from '../add-input.ts'
+import { withStreams } from '../streams/upload-streams.ts'
 import type { UploadEntries } from '../upload.ts'
 
 /**
@@ -18,15 +20,26 @@ export type NameContent =
   | NameSource<AddInput>
   | { readonly kind: 'edit', readonly remove: readonly string[] }
 
-export async function sourceOf (content: NameContent): Promise<NameSource<UploadEntries>> {
+/** Calls `publish` with the source that the content describes, and releases the content's streams afterwards. */
+export async function withSource<T> (
+  content: NameContent,
+  options: AbortOptions,
+  publish: (source: NameSource<UploadEntries>) => Promise<T>
+): Promise<T> {
   const cid = CID.asCID(content)
-  if (cid !== null) return { kind: 'path', path: cid.toString() }
+  if (cid !== null) return await publish({ kind: 'path', path: cid.toString() })
   // Do not trust the type here: a JavaScript caller can pass anything, such as undefined from a missing `return`.
   const source = content as NameSource<AddInput> | undefined
-  if (source?.kind === 'path') return source
+  if (source?.kind === 'path') return await publish(source)
   if (source?.kind === 'edit' || (source?.kind !== undefined && 'entries' in source)) {
-    return { ...source, entries: await entriesOf(source.entries ?? []) }
+    return await withStreams(
+      entriesOf(source.entries ?? []),
+      options,
+      async (entries) => await publish({ ...source, entries })
+    )
   }
-  const { kind, entries } = await singleRootOf(content as AddInput, await entriesOf(content as AddInput))
-  return { kind, entries }
+  return await withStreams(entriesOf(content as AddInput), options, async (given) => {
+    const { kind, entries } = await singleRootOf(content as AddInput, given)
+    return await publish({ kind, entries })
+  })
 }

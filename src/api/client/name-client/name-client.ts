@@ -8,7 +8,7 @@ import { blobOf } from '../media/blobs.ts'
 import { inertTypeOf } from '../media/media-type.ts'
 import { getName, nameCalls, type PublishCallOptions } from '../names.ts'
 import { sharedEventsOf } from '../shared-events.ts'
-import { type NameContent, sourceOf } from './content.ts'
+import { type NameContent, withSource } from './content.ts'
 import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
 import { type WatchComponents, watchName } from './watch.ts'
 
@@ -61,7 +61,8 @@ export function nameClient (
   const updating = new KeyedLock()
   return {
     ...calls,
-    publish: async (name, content, options) => await calls.publish(name, await sourceOf(content), options),
+    publish: async (name, content, options = {}) =>
+      await withSource(content, options, async (source) => await calls.publish(name, source, options)),
     read: async ({ cid, name }, { path = '', timeout, signal } = {}) => {
       if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
       const inner = ['content', ...path.split('/').filter((segment) => segment !== '')]

@@ -12,7 +12,8 @@ import {
 import { ApiError } from '../../errors.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
 import { newRequestId } from '../request-id.ts'
-import { type NameContent, sourceOf } from './content.ts'
+import { isStreamFailure } from '../streams/upload-streams.ts'
+import { type NameContent, withSource } from './content.ts'
 
 /**
  * Computes the new content of a name. `heads` lists the current version, followed by any versions that conflict with
@@ -69,10 +70,12 @@ export async function updateName (
   let heads = headsOf(await readHeads(name, { signal }))
   for (let attempt = 1;; attempt++) {
     const replaces = heads.map(({ cid }) => cid)
-    const source = await sourceOf(await updater(heads))
+    const content = await updater(heads)
     try {
-      return await calls.publish(name, source, { ...options, replaces, request, attempt })
+      const publishing = { ...options, replaces, request, attempt }
+      return await withSource(content, options, async (source) => await calls.publish(name, source, publishing))
     } catch (error) {
+      if (isStreamFailure(error)) throw error
       if (isOutcomeUnknown(error)) return await findResult(error)
       if (!(error instanceof HeadsChangedError) || attempt === maxAttempts) throw error
       // Retry without a backoff, because the server makes other updates of this name wait for the next attempt.
