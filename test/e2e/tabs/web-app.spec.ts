@@ -1,7 +1,7 @@
 /** Tests what web apps do beyond the snippets of the guide: folders, upload progress, `fetch`, and workers. */
 import type { Page } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
-import { copyFile, mkdir, rm, utimes, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { decodeJoinLink, type JoinLink } from '../../../src/network/join/join-link.ts'
@@ -196,20 +196,9 @@ test(
   }
 )
 
-const workerScript = `import { createWebPeer } from './web.js'
-
-onmessage = async ({ data: { join, file } }) => {
-  const peer = await createWebPeer({ join })
-  await peer.start()
-  await peer.connected()
-  const cid = await peer.put(file)
-  const { version } = await peer.names.publish('latest', cid)
-  postMessage({ cid: String(cid), text: await (await peer.names.read(version)).text() })
-}`
-const pageScript = `const worker = new Worker('worker.js', { type: 'module' })
-worker.onmessage = ({ data }) => console.log(data.cid, data.text)
-worker.postMessage({ join: location.hash, file: new File(['hello'], 'hello.txt') })
-history.replaceState(null, '', location.pathname + location.search) // The link is secret.`
+const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
+const [, workerScript = '', pageScript = ''] = /### In a Web Worker[^]*?```js\n([^]*?)```[^]*?```js\n([^]*?)```/
+  .exec(guide) ?? []
 
 test('a peer runs in a Web Worker, and the page can use it and take over', async ({ cluster, page }, info) => {
   await mkdir(info.outputDir, { recursive: true })
