@@ -54,7 +54,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const server = await startServer(options, storage, hooks, stack, abort)
 
     // 3. The features. Each is attached after the features that it uses.
-    const sharing = await prepared.sharing.attach(server)
+    const sharing = await prepared.sharing.attach(server, hooks.list)
     const payouts = await prepared.rewards.attach(server, prepared.access.signer.list)
     const access = prepared.access.attach(server, sharing.links, payouts.rewards)
     const repair = attachRepair(server)

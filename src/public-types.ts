@@ -20,6 +20,7 @@ export type { Rights as ApiRights } from './api/auth/rights.ts'
 export type { Right as ApiRight, Scope, scopes } from './api/auth/scopes.ts'
 export type { TokenGate } from './api/auth/token-gate.ts'
 export type { PrivateLink, PrivateLinkClient, PrivateLinkRequest } from './api/client/links.ts'
+export type { ShareTarget } from './api/client/public-sharing.ts'
 export type { TokenClient, TokenInfo, TokenRequest } from './api/client/tokens.ts'
 export type * from './api/client/name-client/public-types.ts'
 export type { Grant } from './api/auth/tokens.ts'
@@ -172,6 +173,7 @@ export type {
   RpcMethods,
   RpcStreamName,
   RpcUnaryName,
+  SharingMessage,
   Stream as RpcStream,
   Unary as RpcUnary
 } from './network/rpc/methods.ts'

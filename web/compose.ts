@@ -27,6 +27,8 @@ import { Bootstrap } from '../src/network/transport/dial/bootstrap.ts'
 import { resolverOf } from '../src/network/transport/dial/dns-addresses.ts'
 import { createLibp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import { tabNames } from './features/publishing/tab-names.ts'
+import { dialedHost } from './features/sharing/gateway-choice.ts'
+import { tabSharingRoutes } from './features/sharing/tab-sharing.ts'
 import { serveCall } from './helia/calls.ts'
 import type { TabHelia } from './helia/tab-helia.ts'
 import { IdleReplication } from './ipfs/idle-replication.ts'
@@ -213,7 +215,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     const routes = [
       ...inventoryRoutes(forwardedInventory(peer.context, () => peer.members(), noInventory)),
       ...historyRoutes(recorder),
-      ...nameRoutesFor(() => names)
+      ...nameRoutesFor(() => names),
+      ...tabSharingRoutes(peer, (server) => dialedHost(transport.node.getConnections(server)))
     ]
     const served = createLocalApi(peer, { invitation: () => link, routes })
     stack.defer(() => served.close())

@@ -4,6 +4,7 @@ import type { Admission } from '../../src/cluster/admission.ts'
 import type { PeerContext } from '../../src/cluster/components.ts'
 import type { MemberList } from '../../src/features/access/member-list.ts'
 import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
+import type { RpcHandlers } from '../../src/network/rpc/rpc.ts'
 import type { Issuer } from '../invitations/issuer.ts'
 
 /**
@@ -23,6 +24,8 @@ export interface FeatureHooks {
   readonly publicBlocks: LocalBlocks
   /** Returns true if the version with this CID must not be pruned, because a private link may point to it. */
   readonly keepsVersion: (cid: string) => boolean
+  /** The RPC methods through which tabs share files. */
+  readonly sharingHandlers: RpcHandlers
   /** Empties the gateway's cache, which may have erased content. */
   readonly onErased: () => void
   /** Returns the policy that decides which peers may receive allocations, or undefined if all peers may. */

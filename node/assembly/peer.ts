@@ -88,6 +88,7 @@ export async function createServerPeer (
       allocator: components.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
       adder: createAdder,
       pinEditor: pinEditor({ keepsVersion: featureHooks.keepsVersion, onErased: featureHooks.onErased }),
+      handlers: featureHooks.sharingHandlers,
       admission: featureHooks.admission,
       isExternal: ipfs.publicNode && isOutside,
       bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),

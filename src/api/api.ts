@@ -6,7 +6,8 @@ import { clusterOf } from './auth/token-gate.ts'
 import { allRoutes, uploadScopes } from './definitions/all.ts'
 import type { Definition } from './definitions/definition.ts'
 import type { Endpoint } from './definitions/operations.ts'
-import { type ApiResponse, failureWith } from './http/response.ts'
+import { ApiError } from './errors.ts'
+import { failure, failureWith } from './http/response.ts'
 import { createRouter } from './router.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
@@ -82,13 +83,13 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
   })
 }
 
-const notInTabs = (status: number, route: string): ApiResponse =>
-  failureWith(
+export const notInTabsError = (status: number, route: string): ApiError =>
+  new ApiError(
     status,
     `${route} is not available in a browser tab. Call it on a server, with new ClusterClient({ url })`,
-    [],
-    undefined,
-    'unknown_method'
+    {
+      errorCode: 'unknown_method'
+    }
   )
 
 /**
@@ -102,11 +103,11 @@ export function createLocalApi (
   const { route, close } = createRouter<RouteContext>({
     routes: [
       ...[...restRoutes, ...routes].map(([method, path, handler]) => [method, path, handler] as const),
-      ['POST', '/token', () => notInTabs(401, 'POST /token')]
+      ['POST', '/token', () => failure(notInTabsError(401, 'POST /token'))]
     ],
     context: (parts) => ({ ...parts, cluster, invitation, openApi: undefined, tokens: undefined }),
     problem: failureWith,
-    notFound: (method, path) => notInTabs(404, `${method} ${path}`)
+    notFound: (method, path) => failure(notInTabsError(404, `${method} ${path}`))
   })
   const access = { isAuthenticated: false, grant: undefined, rights: localRights, isStillAuthorized: async () => true }
   return { close, fetch: async (request) => await route(request, access) }

@@ -44,6 +44,7 @@ import { JsonClient } from './client/json-client.ts'
 import { linkClient, type PrivateLinkClient } from './client/links.ts'
 import { type NameClient, nameClient } from './client/name-client/name-client.ts'
 import { named } from './client/named.ts'
+import { share, type ShareTarget, unshare } from './client/public-sharing.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import type { ClientOptions } from './client/request-sender.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
@@ -90,6 +91,7 @@ export type { PinReplication, ReplicationReport, ReplicationState } from '../fea
 export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../model/pin/editing.ts'
 export type { StatusOptions } from '../cluster/types.ts'
+export type { ShareTarget } from './client/public-sharing.ts'
 export type { Invite } from './client/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type * from './client/public-types.ts'
@@ -142,7 +144,7 @@ export class ClusterClient {
   readonly names: NameClient
   /** Manages API tokens. Go peers and browser tabs respond with 404. */
   readonly tokens: TokenClient
-  /** Manages private links. Go peers and browser tabs respond with 404. */
+  /** Manages private links. A browser tab forwards the calls to a server. Go peers respond with 404. */
   readonly links: PrivateLinkClient
 
   constructor (options: ClientOptions = {}) {
@@ -195,7 +197,7 @@ export class ClusterClient {
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. An
    * empty selection means all pins. Go peers and browser tabs respond with 404 to this method, and to `removedPins`,
-   * `pinRestore` and `pinErase`.
+   * `pinRestore` and `pinErase`. A tab does accept an edit that only shares or unshares CIDs.
    */
   pinSet (
     pins: readonly Identifier[] | SelectionRequest,
@@ -221,6 +223,17 @@ export class ClusterClient {
   /** Deletes the content of removed pins on every peer, and yields one result per pin. Requires the `admin` scope. */
   pinErase (pins: readonly Identifier[], options?: AbortOptions): AsyncIterable<EraseResult> {
     return mapped(decodedLines(editingApi.pinErase, this.json.pinErase(pins, options)), withCid)
+  }
+  /**
+   * Makes a pin or a published name public, and returns its link. Rejects if no gateway or public IPFS node could serve
+   * it. A browser tab forwards the change to a server. Go peers respond with 404.
+   */
+  async share (target: ShareTarget, options?: AbortOptions): Promise<{ readonly url: string }> {
+    return { url: await share(this.json, target, options) }
+  }
+  /** Ends the public link of a pin or a name. Returns false if it had none. Its private links keep working. */
+  async unshare (target: ShareTarget, options?: AbortOptions): Promise<boolean> {
+    return await unshare(this.json, target, options)
   }
   async pinGet (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.allocation(cid, options))

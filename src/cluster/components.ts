@@ -168,6 +168,8 @@ export interface PeerComponents {
    * in which it keeps the removed pins.
    */
   readonly pinEditor?: PinEditorFactory | undefined
+  /** Further RPC methods that the peer serves. @internal */
+  readonly handlers?: RpcHandlers | undefined
   /**
    * Additional services, such as block exchanges. They start after the transport and stop before it. An entry can also
    * be a function that creates a service from the peer's context.

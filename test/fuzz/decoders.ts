@@ -34,6 +34,7 @@ import { readPinList } from '../../src/api/pin-lists/pin-list.ts'
 import { readPin } from '../../src/api/pinsvc/body.ts'
 import { parseCreated } from '../../src/api/pinsvc/created.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
+import { markRequest } from '../../src/api/sharing/messages.ts'
 import { concat } from '../../src/base/encoding/bytes.ts'
 import { decodeCid, readContentName } from '../../src/base/encoding/content-name.ts'
 import { framesOf } from '../../src/base/encoding/frames.ts'
@@ -870,6 +871,7 @@ const linkDecoders = [
   }),
   ofLinks('greeting', greeting, { isTrusted: true, servesAll: false, kubo: false, digests: ['0', 'ff'] }),
   ofLinks('position', position, { heads: [cid] }),
+  ofLinks('mark', markRequest, { cid: cid.toString(), shared: true }),
   ofLinks('receipt', receipt, { hasLinks: true })
 ]
 

@@ -135,7 +135,8 @@ it("limits private links to the owner's names, and limits their number", async (
   const { admin, user } = await start()
   const [ana, ben] = [await user('ana'), await user('ben')]
   const { version: { cid, content } } = await ana.names.publish('users/ana/a', 'private')
-  const { id, urlPath } = await ana.links.create({ cid })
+  const { id, urlPath, ...link } = await ana.links.create({ cid })
+  expect(link.url).toBeUndefined()
   const { url } = await admin.json.request('GET', '/sharing') as { url: string }
   expect(await collect(ben.links.list())).toEqual([])
   await expect(ben.links.create({ cid })).rejects.toMatchObject({ code: 404 })

@@ -1,12 +1,15 @@
 /** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
 import { linkRoutes } from '../../../src/api/routes/links.ts'
 import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
+import type { TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
+import { serverLinks } from '../../../src/api/sharing/server-links.ts'
 import type { ComponentLogger, Startable } from '../../../src/base/component.ts'
 import type { Store } from '../../../src/base/store/store.ts'
 import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
 import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
+import type { MemberList } from '../../../src/features/access/member-list.ts'
 import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
 import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
@@ -21,10 +24,11 @@ import type { Announcing } from './announcing.ts'
 import { GatewayListener } from './gateway-listener.ts'
 import { gatewayRoutes } from './gateway-routes.ts'
 import type { PublicListeners, SharingState } from './listeners.ts'
-import { publicListeners, servesAll, sharingInfo } from './listeners.ts'
+import { linkBase, publicListeners, servesAll, sharingInfo } from './listeners.ts'
 
 export interface SharingComponents {
   readonly peer: ClusterPeer
+  readonly list: MemberList
   readonly members: MemberBlocks
   readonly upload: Throttle
   readonly publicNode: PublicNode | undefined
@@ -41,6 +45,8 @@ export interface Sharing extends Feature {
   readonly publicBlocks: LocalBlocks | undefined
   readonly gateway: GatewayListener
   readonly links: PrivateLinks
+  /** Returns undefined unless the links are loaded and the gateway has started. */
+  readonly tabHost: () => TabHost | undefined
 }
 
 /**
@@ -77,7 +83,7 @@ function tracking (
 }
 
 export async function openSharing (components: SharingComponents): Promise<Sharing> {
-  const { peer, members, upload, publicNode, store, logger, config, file, hasApis } = components
+  const { peer, list, members, upload, publicNode, store, logger, config, file, hasApis } = components
   const { self, connector, consensus, freshness, clock } = peer.context
   const log = logger.forComponent('gateway')
   const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
@@ -119,16 +125,25 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     addresses: () => gateway.addresses(),
     announceInfo: async () => await announcing?.info()
   }
+  const info: TabHost['info'] = async (host) => await sharingInfo(config(), state, host)
+  const gatewayUrl = (host: string | null): string => linkBase(config(), gateway.addresses(), host)
+  const service = serverLinks({ links, exposure, log: consensus.log, clock, gatewayUrl })
+  let tabHost: TabHost | undefined
+  const servingTabs: Startable = {
+    start: async () => void (tabHost = { peer, list, info, links: service }),
+    stop: async () => tabHost = undefined
+  }
   return {
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
     gateway,
     links,
+    tabHost: () => tabHost,
     routes: [
-      ...sharingRoutes(async (host) => await sharingInfo(config(), state, host)),
+      ...sharingRoutes(info),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
-      ...linkRoutes({ links, exposure, log: consensus.log })
+      ...linkRoutes(service)
     ],
-    services: [tracker, links, gateway, announcing].filter((service) => service !== undefined),
+    services: [tracker, links, gateway, announcing, servingTabs].filter((each) => each !== undefined),
     problems: [{ name: 'site', find: async (options) => await gateway.unservedSites(options) }]
   }
 }

@@ -29,17 +29,23 @@ export interface PrivateLink {
   readonly createdAt: number
   readonly expiresAt?: number | undefined
   readonly expired: boolean
-  /** The server that created the link, and the name of the token that was used. Hidden from upload tokens. */
+  /** The server or tab that created the link, and the name of the token that was used. Hidden from upload tokens. */
   readonly creator?: { readonly id: string, readonly name: string, readonly token?: string | undefined } | undefined
 }
 
 /** Manages private links, through which anyone can read one file or folder from a gateway. */
 export interface PrivateLinkClient {
   /**
-   * Creates a link. Append `urlPath` to the address of a gateway to get the link's URL. The server does not store
-   * `urlPath`, so it cannot be requested again.
+   * Creates a link. The server does not store its secret, so it cannot be requested again.
+   *
+   * `url` is the link to pass on. A tab always gets it, and rejects if it finds no gateway. It is missing with an upload
+   * token, and from a server that has no gateway or runs pinswarm 0.5.0 or earlier. In that case, append `urlPath` to
+   * the address of a gateway.
    */
-  create: (request: PrivateLinkRequest, options?: AbortOptions) => Promise<PrivateLink & { readonly urlPath: string }>
+  create: (
+    request: PrivateLinkRequest,
+    options?: AbortOptions
+  ) => Promise<PrivateLink & { readonly urlPath: string, readonly url?: string | undefined }>
   /** Lists the links that are not revoked, oldest first. */
   list: (options?: AbortOptions) => AsyncIterable<PrivateLink>
   /** Revokes a link. `unconfirmed` lists the servers that may still serve it. */

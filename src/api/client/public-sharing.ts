@@ -1,12 +1,21 @@
 /** Makes a pin or a name public, and private again. */
 import type { AbortOptions } from '../../base/component.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
+import { nameNotFound } from '../../content/versions/names.ts'
 import type { Shareable } from '../../features/sharing/titles.ts'
-import { publishedName } from '../../features/sharing/titles.ts'
+import { publishedName, shareableOf } from '../../features/sharing/titles.ts'
+import type { Identifier } from '../../model/pin/pin.ts'
 import { shareKey } from '../../model/pin/sharing.ts'
+import { sharingApi } from '../definitions/sharing.ts'
+import { ApiError } from '../errors.ts'
+import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
 import { absent } from './many.ts'
 import { nameCalls } from './names.ts'
+import { canShare, noGateway, shareLink } from './share-links.ts'
+
+/** The CID of a pin, or a published name. If an object has both, like a pin, its `cid` counts. */
+export type ShareTarget = Identifier | { readonly cid: Identifier } | { readonly name: string }
 
 /** Thrown when the sharing of one pin cannot be changed. Other pins of the same command may still succeed. */
 export class SharingRefusedError extends Error {
@@ -59,7 +68,33 @@ export async function makePrivate (client: JsonClient, pin: Shareable, options: 
   const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
   // If the pin is still marked as shared, remove the mark directly. `unshare` does not remove it if the pin has no
   // valid version record, or if the peer runs a release that does not support names.
-  const { metadata } = await client.allocation(pin.cid, options)
+  const { metadata } = await client.allocation(pin.cid, options).catch(absent) ?? {}
   const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
   return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0
 }
+
+const hasCid = (target: ShareTarget): target is { readonly cid: Identifier } =>
+  typeof target === 'object' && 'cid' in target
+const hasName = (target: ShareTarget): target is { readonly name: string } =>
+  typeof target === 'object' && 'name' in target
+
+async function pinOf (client: JsonClient, target: ShareTarget, options: AbortOptions): Promise<Shareable> {
+  const given = hasCid(target) ? target.cid.toString() : target
+  if (!hasName(given)) {
+    return { cid: given.toString(), name: asText((await client.allocation(given, options))['name'], 'name') }
+  }
+  const state = await nameCalls(client).get(given.name, options)
+  if (state === undefined) throw nameNotFound(given.name)
+  return shareableOf(state.current)
+}
+
+/** Makes a pin or a name public, and returns its link. Changes nothing if the public would have no way to get it. */
+export async function share (client: JsonClient, target: ShareTarget, options: AbortOptions = {}): Promise<string> {
+  const info = await clientOf(sharingApi, client, options).sharing()
+  if (!canShare(info)) throw new ApiError(409, noGateway, { errorCode: 'conflict' })
+  const pin = await pinOf(client, target, options)
+  return shareLink(info, { name: pin.name, cid: await makePublic(client, pin, options) })
+}
+
+export const unshare = async (client: JsonClient, target: ShareTarget, options: AbortOptions = {}): Promise<boolean> =>
+  await makePrivate(client, await pinOf(client, target, options), options)

@@ -1,4 +1,4 @@
-/** The routes for private links. Only servers have them. */
+/** The routes for private links. A tab forwards them to a server. */
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import { boolean, checked, cid, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
@@ -13,7 +13,7 @@ const linkFields = {
   expiresAt: optional(time),
   expired: boolean,
   creator: optional(struct({
-    id: text.about('the peer ID of the server'),
+    id: text.about('the peer ID of the server or tab'),
     name: text.about('the name that it had then'),
     token: optional(text).about('the name of the token that was used')
   })).about('omitted for upload tokens, and for links from releases up to 0.4.0')
@@ -41,6 +41,7 @@ export const linksApi = define({
     response: struct({
       ...linkFields,
       urlPath: text.about('the link without the address of a gateway. It contains the token, and is not stored'),
+      url: optional(text).about('the whole link. Omitted for upload tokens, and if the server has no gateway'),
       unconfirmed,
       unchecked,
       hidden: optional(struct({

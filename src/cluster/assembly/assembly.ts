@@ -102,7 +102,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       if (removed !== undefined) editor?.unpinned(removed)
     }
   }
-  const handlers: RpcHandlers = {}
+  const handlers: RpcHandlers = { ...components.handlers }
   const { context, metrics, holders, deferred } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)

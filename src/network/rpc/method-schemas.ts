@@ -27,7 +27,8 @@ import type {
   RpcMethodName,
   RpcMethods,
   RpcStreamName,
-  RpcUnaryName
+  RpcUnaryName,
+  SharingMessage
 } from './methods.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 
@@ -81,6 +82,8 @@ const drainRecords = list(
   struct<DrainRecord>('DrainRecord', { peer: ['p', peerId], state: ['s', str], time: ['t', int] }),
   maxDrainRecords
 )
+
+const sharingMessage = struct<SharingMessage>('SharingMessage', { json: ['j', str], heads: ['h', list(cid, maxHeads)] })
 
 interface Sizes {
   readonly maxArgument?: number
@@ -153,6 +156,12 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Names.Publish': method('stream', publishPart, publishReply, { maxArgument: 8 * mib }),
   'Names.Remove': method('unary', list(str, 2), list(str)),
   'Names.Unshare': method('unary', str, list(str)),
+  'Sharing.Ready': method('unary', str, str),
+  'Sharing.Links': method('stream', str, str),
+  'Sharing.Create': method('unary', sharingMessage, str, { maxArgument: 256 * kib }),
+  'Sharing.Revoke': method('unary', str, str),
+  'Sharing.Parents': method('unary', sharingMessage, str, { maxArgument: 2 * mib }),
+  'Sharing.Mark': method('unary', sharingMessage, sharingMessage, { maxArgument: 256 * kib }),
   'Consensus.LogPin': method('unary', pin, empty, { maxArgument: 2 * mib }),
   'Consensus.LogUnpin': method('unary', pin, empty, { maxArgument: 2 * mib }),
   'Consensus.AddPeer': method('unary', peerId, empty),

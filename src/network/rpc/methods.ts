@@ -64,6 +64,13 @@ export interface PublishReply {
   readonly versions: readonly string[]
 }
 
+/** A request or a reply of a `Sharing` method. */
+export interface SharingMessage {
+  readonly json: string
+  /** The sender's CRDT heads, so that the receiver can wait for the pin that the message refers to. */
+  readonly heads: readonly CID[]
+}
+
 export interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
   readonly kind: Kind
   readonly argument: Argument
@@ -166,6 +173,21 @@ export interface RpcMethods {
   'Names.Remove': Unary<readonly string[], readonly string[]>
   /** Stops sharing a name. Returns, as JSON, the versions that were shared until now. */
   'Names.Unshare': Unary<string, readonly string[]>
+  /**
+   * Takes the host name under which the caller reaches the callee, and returns the JSON of `GET /sharing`. Fails unless
+   * the callee can share for the caller now. Only pinswarm servers support the `Sharing` methods.
+   */
+  'Sharing.Ready': Unary<string, string>
+  /** Lists the private links to a CID as JSON, or all of them if the argument is empty. */
+  'Sharing.Links': Stream<string, string>
+  /** Creates a private link with the caller as its creator, and returns it as JSON. */
+  'Sharing.Create': Unary<SharingMessage, string>
+  /** Revokes the private link with this ID. Returns the result as JSON, or an empty string if there is no such link. */
+  'Sharing.Revoke': Unary<string, string>
+  /** Finds the shared pins that make content public, and returns them as JSON. */
+  'Sharing.Parents': Unary<SharingMessage, string>
+  /** Makes a pin public, or private again. */
+  'Sharing.Mark': Unary<SharingMessage, SharingMessage>
   'Consensus.LogPin': Unary<Pin, Empty>
   'Consensus.LogUnpin': Unary<Pin, Empty>
   'Consensus.AddPeer': Unary<PeerId, Empty>
@@ -281,6 +303,12 @@ export const rpcPolicy = {
   'Names.Publish': 'trusted',
   'Names.Remove': 'trusted',
   'Names.Unshare': 'trusted',
+  'Sharing.Ready': 'trusted',
+  'Sharing.Links': 'trusted',
+  'Sharing.Create': 'trusted',
+  'Sharing.Revoke': 'trusted',
+  'Sharing.Parents': 'trusted',
+  'Sharing.Mark': 'trusted',
   'Consensus.LogPin': 'trusted',
   'Consensus.LogUnpin': 'trusted',
   'Consensus.AddPeer': 'trusted',

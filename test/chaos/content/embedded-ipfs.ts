@@ -1,5 +1,7 @@
 /** Assembles a simulated peer with the real embedded store, content exchange, replication service and scrub. */
 import type { CID } from 'multiformats/cid'
+import { sharingHandlers, type TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
+import { serverLinks } from '../../../src/api/sharing/server-links.ts'
 import { type AbortOptions, type Clock, silentLogger } from '../../../src/base/component.ts'
 import { newMeasures } from '../../../src/base/observations/measures.ts'
 import { ClusterPeer } from '../../../src/cluster/peer.ts'
@@ -12,7 +14,9 @@ import { pinEditor } from '../../../src/features/editing/pin-editor.ts'
 import { unpinJournal } from '../../../src/features/editing/unpin-journal.ts'
 import { Replication } from '../../../src/features/repair/replication.ts'
 import { Scrub } from '../../../src/features/repair/scrub/scrub.ts'
+import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
+import { PublicContent } from '../../../src/features/sharing/public-content.ts'
 import { ContentExchange } from '../../../src/network/exchange/content.ts'
 import { ServedBlocks } from '../../../src/network/exchange/served-blocks.ts'
 import { collect } from '../../contract/values.ts'
@@ -55,6 +59,10 @@ export class EmbeddedIpfs implements SimIpfs {
   isTab = false
   /** Whether the next start has a member list, and whether the peer has its private key. */
   listRole: 'manager' | 'member' | undefined
+  /** The address of the gateway that this peer reports to tabs. Empty if it has none. */
+  gatewayUrl = ''
+  /** Whether the next start serves the RPC methods through which tabs share. */
+  sharesForTabs = true
   /** Called with the peer of each start, before it starts. */
   onCreated: (peer: ClusterPeer<Replication>) => void = () => {}
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
@@ -122,11 +130,12 @@ export class EmbeddedIpfs implements SimIpfs {
     )
     served.add({ get: async (cid) => await connector.blockGetLocal(cid) })
     this.#observe(connector, new PinRecords(records))
-    const peer = this.#peer = new ClusterPeer(
+    const peer: ClusterPeer<Replication> = this.#peer = new ClusterPeer(
       {
         ...components,
         connector,
         store,
+        handlers: this.isTab || !this.sharesForTabs ? undefined : sharingHandlers(() => tabHost),
         monitor: membership?.components.monitor,
         services: [...membership?.components.services ?? [], ...components.services ?? [], members],
         pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.mayBeLinked(cid) })
@@ -145,11 +154,23 @@ export class EmbeddedIpfs implements SimIpfs {
     const ready = async (): Promise<void> => await peer.ready()
     const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
     this.#links = new PrivateLinks({ peer, store, openness: () => ({ servesAll: false, kubo: false }) })
+    const { self, consensus: { log } } = peer.context
+    const content = new PublicContent(
+      { self, pinset: log.pinset, connector, store, clock, log: peer.context.log },
+      'shared'
+    )
+    const exposure = new Exposure({ content, connector, members, store, clock })
+    const tabHost: TabHost = {
+      peer,
+      list: membership?.list ?? new Map(),
+      links: serverLinks({ links: this.#links, exposure, log, clock, gatewayUrl: () => this.gatewayUrl }),
+      info: async () => ({ url: this.gatewayUrl, serves_all: false, public_network: false, kubo: false })
+    }
     return {
       peer,
       services: [
         scrub,
-        this.#links,
+        ...this.isTab ? [] : [this.#links],
         ...membership?.servicesOf(peer) ?? [],
         ...this.unpinsLikeTab ? [unpinJournal(peer.context)] : []
       ]

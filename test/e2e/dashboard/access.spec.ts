@@ -1,6 +1,7 @@
-/** Tests what a revoked or isolated machine says about itself, and the Access dialog. */
+/** Tests what a revoked or isolated machine says about itself, the Access dialog, and what a member's tab shares. */
 import type { Browser, Page } from '@playwright/test'
-import { expectAccessible, expectInside, isLive } from '../support/dashboard.ts'
+import { freePort } from '../../ports.ts'
+import { addFile, errorsOf, expectAccessible, expectInside, isLive, textFile } from '../support/dashboard.ts'
 import { expect, joinTab, test } from '../support/fixtures.ts'
 import type { Machine } from '../support/machines.ts'
 
@@ -127,4 +128,63 @@ test('Access explains the modes, forgets a closed browser, and returns the focus
   await app.evaluate(async () => await lab.peer.stop())
   await joinTab(app, { join: await invite(server), name: 'old-phone' })
   expect(await server.roles()).toEqual({ 'server': 'manager', 'old-phone': 'member' })
+})
+
+test('a phone that has joined shares a file, and its links outlive its revocation', async ({ page, machines }) => {
+  const errors = errorsOf(page)
+  const port = await freePort()
+  const server = await machines.create('attic', { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` })
+  await server.start()
+  await page.setViewportSize({ width: 390, height: 844 })
+  await page.goto(await invite(server))
+  await page.getByRole('button', { name: 'Join' }).click()
+  await isLive(page)
+  await addFile(page, textFile('trip.txt', 'beach'))
+  await page.getByRole('button', { name: 'Share', exact: true }).click()
+  const dialog = page.getByRole('dialog')
+  const press = async (name: string): Promise<void> => await dialog.getByRole('button', { name }).first().click()
+  // Only the server itself can open a gateway on its loopback address.
+  await expect(dialog).toContainText('Links need a gateway that other devices can reach')
+
+  await server.stop()
+  await page.keyboard.press('Escape')
+  await expect(page.getByText('No other machine is reachable.')).toBeVisible()
+  await page.getByRole('button', { name: 'Share', exact: true }).click()
+  await expect(dialog.getByRole('alert')).toContainText('needs a server to share files')
+  const gateway = server.env['CLUSTER_GATEWAY_URL'] = 'http://192.168.1.5:8090'
+  await server.start()
+
+  const shownLink = async (): Promise<string> => await dialog.getByRole('link', { name: gateway }).innerText()
+  /** Requests a link from the gateway's listener, as if it had the address in `gateway.url`. */
+  const open = async (link: string): Promise<string | number> => {
+    const response = await fetch(link.replace(gateway, `http://127.0.0.1:${port}`))
+    return response.ok ? await response.text() : response.status
+  }
+  await press('Make public')
+  const publicLink = await shownLink()
+  expect(await open(publicLink)).toBe('beach')
+  await press('Stop sharing')
+  await expect(dialog.getByRole('button', { name: 'Make public' })).toBeVisible()
+  expect(await open(publicLink)).toBe(404)
+
+  await press('Create private link')
+  const revoked = await shownLink()
+  expect(await open(revoked)).toBe('beach')
+  await press('Revoke')
+  await dialog.getByLabel('Who is it for?').fill('Ana')
+  expect(await open(revoked)).toBe(404)
+  await press('Create private link')
+  const kept = await shownLink()
+  const tab = (await server.client.members()).find(({ kind }) => kind === 'tab')
+  await expect(dialog.getByRole('listitem')).toHaveText([new RegExp(`^Ana.*By ${tab?.name}`)])
+  await expectInside(page)
+  await expectAccessible(page)
+
+  expect(await server.pinswarm(`peers rm --revoke ${tab?.id.toString()}`)).toContain('It created 1 private link')
+  expect(await server.pinswarm('share --links')).toContain(tab?.name)
+  expect(await open(kept)).toBe('beach')
+  await press('Revoke')
+  await expect(dialog.getByRole('alert')).toContainText('Could not revoke the link')
+  expect(await open(kept)).toBe('beach')
+  expect(errors.filter((error) => !error.includes('WebSocket connection'))).toEqual([])
 })

@@ -39,6 +39,8 @@ const calls: Readonly<
   removedPins: (client) => client.removedPins(),
   pinErase: (client) => client.pinErase([cid]),
   pinRestore: (client) => client.pinRestore([cid]),
+  share: (client) => client.share(cid),
+  unshare: (client) => client.unshare(cid),
   pinGet: (client) => client.pinGet(cid),
   pins: (client) => client.pins(),
   status: (client) => client.status(cid),

@@ -3,17 +3,19 @@
  * and was then closed, no peer might be able to read that version. Uploads are streamed to the server, so they never
  * occupy the tab's storage.
  */
+import type { PeerId } from '@libp2p/interface'
 import { ApiError } from '../../../src/api/errors.ts'
-import { errorText } from '../../../src/base/component.ts'
+import { type AbortOptions, errorText } from '../../../src/base/component.ts'
 import { parseJson } from '../../../src/base/encoding/go/json.ts'
-import { DecodeError, RpcError } from '../../../src/base/errors.ts'
+import { DecodeError } from '../../../src/base/errors.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { HeadsChangedError, type Names, type NameVersion } from '../../../src/content/versions/names.ts'
 import { parseName } from '../../../src/content/versions/syntax.ts'
 import { versionJson } from '../../../src/content/versions/version-json.ts'
 import { endPart, publishParts } from '../../../src/features/publishing/publish-encoder.ts'
 import type { PublishPart } from '../../../src/network/rpc/methods.ts'
-import { nameServer } from './name-server.ts'
+import { timedCall } from '../../../src/network/rpc/timed-call.ts'
+import { isRefusal, ServerFinder } from '../server-finder.ts'
 import { ownChanges } from './own-changes.ts'
 
 const decoded = (versions: readonly string[]): readonly NameVersion[] =>
@@ -24,8 +26,7 @@ const decoded = (versions: readonly string[]): readonly NameVersion[] =>
  * server may have applied it without the second one knowing yet.
  */
 function failure (cause: unknown, isSent: boolean): unknown {
-  const isRefusal = cause instanceof HeadsChangedError || (cause instanceof RpcError && cause.kind !== 'client')
-  if (isRefusal || (!isSent && cause instanceof DecodeError)) return cause
+  if (cause instanceof HeadsChangedError || isRefusal(cause) || (!isSent && cause instanceof DecodeError)) return cause
   const advice = isSent ? 'Check whether the name has changed' : 'Nothing was published'
   return new ApiError(503, `the request to the server was interrupted: ${errorText(cause)}. ${advice}`, {
     errorCode: isSent ? 'outcome_unknown' : 'peer_unreachable'
@@ -34,7 +35,11 @@ function failure (cause: unknown, isSent: boolean): unknown {
 
 export function tabNames (peer: ClusterPeer): Names {
   const { rpc } = peer.context
-  const findServer = nameServer(peer)
+  const servers = new ServerFinder(peer, {
+    action: 'change names',
+    probe: async (server, options) => await timedCall(peer.context, server, 'Names.Ready', {}, options)
+  })
+  const findServer = async (options: AbortOptions): Promise<PeerId> => (await servers.find(options)).server
   const { record, ...reader } = ownChanges(peer)
 
   const changedBy = async (call: Promise<readonly string[]>, isRemoval: boolean): Promise<readonly NameVersion[]> => {

@@ -18,7 +18,7 @@ import type { Access } from '../public-content.ts'
 import { LinkSet } from './link-set.ts'
 import type { Delivery, LinkProtocolComponents, Openness } from './protocol.ts'
 import { admit, linksProtocol, maxLinks, receiveLinks, sendLinks } from './protocol.ts'
-import { type Link, maxName } from './records.ts'
+import { type Creator, type Link, maxName } from './records.ts'
 import { idOfToken, newToken, shortId } from './token.ts'
 
 export interface PrivateLinksComponents {
@@ -133,16 +133,23 @@ export class PrivateLinks implements Startable {
     return followsLinks || link.path === '' ? { link, pin, followsLinks } : undefined
   }
 
-  /** Stores a new link, and sends it to the other servers. Rejects if a server makes all pins public. */
-  async create (request: Omit<Link, 'createdAt' | 'creator'>, tokenName?: string): Promise<CreatedLink> {
+  /**
+   * Stores a new link, and sends it to the other servers. Rejects if a server makes all pins public. The creator is this
+   * server, unless `by` names another peer.
+   */
+  async create (request: Omit<Link, 'createdAt' | 'creator'>, by: Partial<Creator> = {}): Promise<CreatedLink> {
     const { self, options, clock } = this.#peer.context
     const own = this.#protocol.openness()
     if (options.followerMode) throw new FollowerModeError()
     this.#peer.context.consensus.trust.policy?.requireMember()
-    if (own.servesAll) throw servesAllError('this machine')
+    if (own.servesAll) throw servesAllError(by.id === undefined ? 'this machine' : options.peername)
     this.#makeRoom()
     const token = newToken()
-    const creator = { id: self.toString(), name: options.peername.slice(0, maxName), token: tokenName }
+    const creator = {
+      id: by.id ?? self.toString(),
+      name: (by.name ?? options.peername).slice(0, maxName),
+      token: by.token
+    }
     const [id, link] = [await idOfToken(token), { ...request, creator, createdAt: Math.floor(clock.now()) }]
     try {
       await admit(this.#protocol, { id, link })

@@ -26,12 +26,13 @@ const link = struct({
   createdAt: unixTime,
   expiresAt: optional(unixTime),
   /**
-   * The server that created the link, as reported by that server. Releases up to 0.4.0 omit this field, and drop it
-   * from the records that they receive.
+   * The server that created the link, or the tab for which it did so, as reported by that server. Releases up to 0.4.0
+   * omit this field, and drop it from the records that they receive.
    */
   creator: optional(struct({ id: textUpTo(maxName), name: textUpTo(maxName), token: optional(textUpTo(maxName)) }))
 })
 export type Link = Infer<typeof link>
+export type Creator = NonNullable<Link['creator']>
 
 /** The state of one link ID. A record without `link` is a revocation. */
 export const linkRecord = struct({

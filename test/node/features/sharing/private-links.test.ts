@@ -381,3 +381,15 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   await run('name rm --yes trip')
   expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
 })
+
+it('gives the library whole links, private and public', async () => {
+  const peer = await start(withGateway)
+  const client = new ClusterClient({ url: apiOf(peer) })
+  const [cid] = await addPhotos(peer)
+  expect(await textOf((await client.links.create({ cid, path: 'z.txt' })).url ?? '')).toBe('secret')
+  const { url } = await client.share(cid)
+  expect(await textOf(`${url}/z.txt`)).toBe('secret')
+  expect(await client.unshare(CID.parse(cid))).toBe(true)
+  expect(await statusOf(`${url}/z.txt`)).toBe(404)
+  await expect(client.share({ name: 'photos' })).rejects.toMatchObject({ errorCode: 'name_not_found' })
+})

@@ -7,16 +7,19 @@ import {
   exposureNotes,
   gatewayAudience,
   gatewayContent,
-  linkNotes
+  linkNotes,
+  urlReach
 } from '../../../../src/api/client/share-links.ts'
 import { gatewayApi } from '../../../../src/api/definitions/gateway.ts'
+import { hasStatus } from '../../../../src/api/errors.ts'
+import { errorText } from '../../../../src/base/component.ts'
 import { type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
 import { PrivateLinks } from './private-links.tsx'
 import { PublicLink } from './public-link.tsx'
-import { loadShareState, parentWarnings, type ShareSectionProps } from './state.ts'
+import { aboutServer, loadShareState, parentWarnings, type ShareSectionProps } from './state.ts'
 import '../../styles/share.css'
 
 /** Time between updates of the announcement status, in ms. */
@@ -28,6 +31,30 @@ interface ShareDialogProps {
   /** Called after each change. */
   readonly onChange: () => void
   readonly onClose: () => void
+}
+
+/** Shows a failure. A tab's own message says why it reaches no server, whereas `Failure` would blame a proxy or this peer. */
+const ShareFailure = (
+  { session, what, error }: { readonly session: Session, readonly what: string, readonly error: unknown }
+): JSX.Element =>
+  session.mode === 'tab' && hasStatus(error, 503)
+    ? <Notice tone="error">{what}: {errorText(error)}</Notice>
+    : <Failure what={what} error={error} />
+
+/** Says who can open the links of a tab. Only the dashboard of a server can turn a gateway on. */
+function GatewayOfTab ({ info: { url } }: ShareSectionProps): JSX.Element | null {
+  if (url === '') {
+    return (
+      <p>
+        Links need a gateway that other devices can reach, and none was found. To turn it on, choose Share in the
+        dashboard of a server with a current pinswarm, or run <code>pinswarm share --gateway on</code>{' '}
+        there. If it is already on, set <code>gateway.url</code> in service.json to its address.
+      </p>
+    )
+  }
+  return urlReach(url) === 'internet'
+    ? null
+    : <p class="muted">Links open only in the network of {new URL(url).hostname}, where the gateway runs.</p>
 }
 
 function GatewayOffer ({ session, info, offer, isBusy, act }: ShareSectionProps): JSX.Element | null {
@@ -89,6 +116,11 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
     const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
     return () => clearInterval(timer)
   }, [isAnnouncing, reload])
+  // In a tab, a change of the pin may arrive after the server has confirmed it.
+  useEffect(() =>
+    session.live.subscribe(['pin:added'], (event) => {
+      if (event.type === 'pin:added' && event.data.cid.toString() === item.cid) reload()
+    }), [session, item.cid, reload])
   const act: ShareSectionProps['act'] = (what, work) => {
     setBusy(true)
     setFailure(undefined)
@@ -104,17 +136,24 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
   return (
     <Dialog title={`Share “${titleOf(item)}”`} onClose={onClose}>
       {loaded.kind === 'loading' && <Loading text="Loading…" />}
-      {loaded.kind === 'failed' && <Failure what="Could not load the links" error={loaded.error} />}
+      {loaded.kind === 'failed' && (
+        <>
+          <ShareFailure session={session} what="Could not load the links" error={loaded.error} />
+          <div>
+            <Button onClick={reload}>Try again</Button>
+          </div>
+        </>
+      )}
       {loaded.kind === 'loaded' && state === undefined && (
         <p>To manage share links, open the dashboard of a machine that has a current pinswarm installed.</p>
       )}
-      {failure !== undefined && <Failure {...failure} />}
+      {failure !== undefined && <ShareFailure session={session} {...failure} />}
       {[...new Set([...warnings, ...valueOf(parents) ?? [], ...notes])].map((note) => (
-        <Notice key={note} tone="warning">{note}</Notice>
+        <Notice key={note} tone="warning">{aboutServer(session, note)}</Notice>
       ))}
       {props !== undefined && (
         <>
-          <GatewayOffer {...props} />
+          {session.mode === 'tab' ? <GatewayOfTab {...props} /> : <GatewayOffer {...props} />}
           <PrivateLinks {...props} />
           <PublicLink {...props} />
         </>

@@ -61,7 +61,7 @@ export function PrivateLinks (
       {canCreate && created !== undefined && (
         <>
           <p class="muted" role="status">Copy or scan this link now. It cannot be shown again.</p>
-          <LinkCard url={info.url + created.urlPath}>
+          <LinkCard url={created.url ?? info.url + created.urlPath}>
             <Button onClick={() => setCreated(undefined)}>Another link</Button>
           </LinkCard>
         </>

@@ -5,7 +5,7 @@ import { announceSummary, canShare, shareLink } from '../../../../src/api/client
 import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
-import { parentWarnings, type ShareSectionProps } from './state.ts'
+import { aboutServer, parentWarnings, type ShareSectionProps } from './state.ts'
 
 export function PublicLink (
   { session, item, pin, info, publicCid, isBusy, act }: ShareSectionProps
@@ -41,7 +41,9 @@ export function PublicLink (
       {publicCid !== undefined && canShare(info)
         ? <LinkCard url={shareLink(info, { ...item, cid: publicCid })}>{stop}</LinkCard>
         : <div>{publicCid === undefined ? <Button disabled={isBusy} onClick={share}>Make public</Button> : stop}</div>}
-      {publicCid !== undefined && info.announce !== undefined && <p class="muted">{announceSummary(info.announce)}</p>}
+      {publicCid !== undefined && info.announce !== undefined && (
+        <p class="muted">{aboutServer(session, announceSummary(info.announce))}</p>
+      )}
     </section>
   )
 }

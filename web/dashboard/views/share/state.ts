@@ -38,6 +38,10 @@ export interface ShareSectionProps extends ShareState {
   readonly act: (failure: string, work: () => Promise<readonly string[]>) => void
 }
 
+/** Adapts a note about the server that shares. In a tab, "this machine" would be taken for the user's own device. */
+export const aboutServer = ({ mode }: Session, note: string): string =>
+  mode === 'tab' ? note.replaceAll(/\b([Tt])his machine\b/g, '$1he server') : note
+
 /** Loads the sharing state of an item. Returns undefined if the connected peer does not support sharing. */
 export async function loadShareState (
   session: Session,
@@ -53,7 +57,7 @@ export async function loadShareState (
     client.pinGet(item.cid, { signal }),
     hasLinks && name !== undefined ? nameCalls(client.json).get(name, { signal }) : undefined,
     hasLinks ? toArray(calls.links()) : [],
-    hasLinks && info.url === '' ? calls.gateway() : undefined
+    hasLinks && info.url === '' && session.mode === 'remote' ? calls.gateway() : undefined
   ])
   pinListOf(session).links.set(links)
   const { cid, content, shared } = state?.current ?? { cid: item.cid, content: item.cid, shared: isShared(pin) }
