@@ -42,10 +42,10 @@ export class LinkFeed {
    * it does on a peer of an earlier release.
    */
   refresh (signal: AbortSignal): void {
-    if (this.#session.mode === 'tab' || performance.now() - this.#loadedAt < minInterval) return
+    if (performance.now() - this.#loadedAt < minInterval) return
     this.#loadedAt = performance.now()
     this.#load(signal).catch(() => {})
-    this.#loadSettings(signal).catch(() => {})
+    if (this.#session.mode === 'remote') this.#loadSettings(signal).catch(() => {})
   }
 
   async #loadSettings (signal: AbortSignal): Promise<void> {

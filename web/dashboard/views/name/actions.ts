@@ -51,9 +51,10 @@ export async function addItems (
   await queueUpload(session, { name: state.name, seen: state, kind: 'edit', item, note })
 }
 
-/** Lists the private links that have not expired. Returns an empty list if the peer is a tab. */
+/** Lists the private links that have not expired. Returns an empty list if a tab cannot ask a server. */
 async function activeLinks ({ mode, client }: Session): Promise<readonly LinkInfo[]> {
-  const links = mode === 'tab' ? [] : await unlessNotFound(toArray(clientOf(linksApi, client.json).links())) ?? []
+  const listing = toArray(clientOf(linksApi, client.json).links())
+  const links = await (mode === 'tab' ? listing.catch(() => []) : unlessNotFound(listing)) ?? []
   return links.filter(({ expired }) => !expired)
 }
 

@@ -13,7 +13,11 @@ export function SiteNotice (
   const [loaded] = useLoaded(
     session,
     'sharing',
-    async (signal) => await unlessNotFound(clientOf(sharingApi, session.client.json, { signal }).sharing())
+    // A tab would get the settings of one server, which need not be the one that serves the site.
+    async (signal) =>
+      session.mode === 'tab'
+        ? undefined
+        : await unlessNotFound(clientOf(sharingApi, session.client.json, { signal }).sharing())
   )
   const site = loaded.kind === 'loaded' ? siteOf(name, valueOf(loaded)) : undefined
   if (site === undefined) return null
