@@ -83,6 +83,8 @@ it.each([
       expect(all.filter((file) => body.includes(contentOf(file)))).toEqual(all.filter((file) => file.startsWith(path)))
     } else {
       for (const link of linksIn(body, url)) queue.add(link.href)
+      // The page of one photo links only to its own folder.
+      if (url.searchParams.has('view')) continue
       const higher = Object.keys(folders).filter((each) => each.length < path.length)
       const linked = (part: RegExp): string[] => linksIn(part.exec(body)?.[0] ?? '', url).map(pathOf)
       expect(linked(/<nav class="trail".*?<\/nav>/).filter((each) => each !== path), href).toEqual(higher)
