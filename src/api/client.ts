@@ -34,7 +34,7 @@ import { formatStatusFilter } from '../model/pin/status.ts'
 import type { Alert, Metric } from '../network/monitor/metric.ts'
 import type { PeerInfo, RepoGc } from '../network/rpc/methods.ts'
 import type { Bandwidth } from '../network/transport/transport.ts'
-import type { AddInput } from './client/add-input.ts'
+import { type AddInput, warnIfOnlyAwaited } from './client/add-input.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { fileOf, nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
@@ -290,7 +290,8 @@ export class ClusterClient {
    * root last.
    */
   add (input: AddInput, options?: AddCallOptions): AsyncIterable<Added> {
-    return mapped(this.json.add(input, options), addedFromJson)
+    // oxlint-disable-next-line no-console -- the developer must see this, and the client has no logger
+    return warnIfOnlyAwaited(mapped(this.json.add(input, options), addedFromJson), (message) => console.error(message))
   }
 
   /** Retrieves the file, directory or symlink at `<cid>[/path]`. */

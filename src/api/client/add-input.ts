@@ -178,7 +178,7 @@ export function warnIfOnlyAwaited<T> (results: AsyncIterable<T>, warn: (message:
   const check = (): void => {
     if (needsWarning) {
       warn(
-        'pinswarm: `await peer.add(…)` adds nothing. Read the results with `for await (const added of peer.add(…))`, or call `await peer.put(file)`'
+        'pinswarm: `await add(…)` adds nothing. Read the results with `for await (const added of add(…))`, or call `await peer.put(file)` on a peer'
       )
     }
     needsWarning = false

@@ -1,4 +1,5 @@
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { ClusterClient } from '../../../src/api/client.ts'
 import { type AddInput, type AddItem, readEntries, warnIfOnlyAwaited } from '../../../src/api/client/add-input.ts'
 import { systemClock } from '../../../src/base/component.ts'
 
@@ -48,4 +49,12 @@ it('warns once if the results are awaited but not read', async () => {
   await add()
   await systemClock.sleep(1)
   expect(warn.mock.calls).toEqual([[expect.stringContaining('adds nothing')]])
+})
+
+it('warns if an add of the REST client is only awaited', async () => {
+  const error = vi.spyOn(console, 'error').mockImplementation(() => {})
+  onTestFinished(() => error.mockRestore())
+  await Promise.resolve(new ClusterClient().add('text'))
+  await systemClock.sleep(1)
+  expect(error.mock.calls).toEqual([[expect.stringContaining('adds nothing')]])
 })
