@@ -21,7 +21,7 @@ export function merge (notes: Note[]): Note[] {
 /** Returns a draft that replaces `note`, or that starts a new note. */
 export function revise (note: Note | undefined, change: Partial<Note>): Note {
   const id = crypto.randomUUID()
-  // The list is cut, so that it does not grow for years. At worst, a forgotten revision returns as a conflict.
+  // The list is truncated, so that it stays small. At worst, a forgotten revision returns as a conflict.
   const replaces = note?.state === 'draft' ? note.replaces : note ? [note.id, ...note.replaces].slice(0, 10) : []
   return { noteId: id, text: '', files: [], ...note, ...change, id, replaces, time: Date.now(), state: 'draft' }
 }
