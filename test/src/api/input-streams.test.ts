@@ -27,7 +27,9 @@ function stalled (...items: string[]) {
     if (item === undefined) waiting.resolve()
     else controller.enqueue(item)
   }
-  return { stream: new ReadableStream({ pull, cancel }, { highWaterMark: 0 }), cancel, waiting: waiting.promise }
+  // Chromium also passes the controller to `cancel`.
+  const stream = new ReadableStream({ pull, cancel: (reason) => void cancel(reason) }, { highWaterMark: 0 })
+  return { stream, cancel, waiting: waiting.promise }
 }
 
 async function filesOf (entries: UploadEntries): Promise<string> {
