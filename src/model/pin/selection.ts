@@ -42,10 +42,11 @@ export function meets ({ name, namePrefix = '', metadata = {} }: PinConditions, 
 }
 
 const decoder = new TextDecoder()
+const nameKey = '"name":'
 
 /**
  * Returns a predicate that checks whether a pin's stored JSON line meets the conditions. A substring search rejects
- * most lines without parsing them. Invalid JSON never matches.
+ * most lines without parsing them, and accepts most lines that match a name.
  */
 export function lineTest (conditions: PinConditions): (line: Uint8Array) => boolean {
   const { name, namePrefix = '', metadata = {} } = conditions
@@ -54,9 +55,12 @@ export function lineTest (conditions: PinConditions): (line: Uint8Array) => bool
   if (name !== undefined) texts.push(spellings(name).map((text) => `"name":${stringifyGo(text)}`))
   if (namePrefix !== '') texts.push(spellings(namePrefix).map((text) => `"name":${stringifyGo(text).slice(0, -1)}`))
   if (texts.length === 0) return () => true
+  const isByName = Object.keys(metadata).length === 0
   return (bytes) => {
     const line = decoder.decode(bytes)
     if (!texts.every((ways) => ways.some((text) => line.includes(text)))) return false
+    // Parse only if the match could be a metadata entry. Every line has the key `name` once for the pin itself.
+    if (isByName && line.indexOf(nameKey) === line.lastIndexOf(nameKey)) return true
     try {
       return meets(conditions, JSON.parse(line) as Described)
     } catch {
