@@ -1,16 +1,21 @@
 /** Hashes local content as the server would, and finds its differences from a stored version. */
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { setImmediate } from 'node:timers/promises'
+import { LruMap } from '../../../../src/base/collections/bounded-map.ts'
 import type { Linked, PutBlock } from '../../../../src/content/adder/directory.ts'
 import { FolderEdit } from '../../../../src/content/adder/folder-edit.ts'
 import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { type Change, changesBetween, storedTree } from '../../../../src/content/versions/changes.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../../src/features/publishing/import-content.ts'
+import { hasPbLinks, inlineBlock } from '../../../../src/model/blocks/block.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { uploadBar } from '../progress.ts'
 import { type Found, streamedEntries, type Totals } from '../upload/files.ts'
 import type { FileCache } from './file-cache.ts'
+import { keepUnchanged, type ReadableTree } from './kept-entries.ts'
 import type { LocalContent } from './local-content.ts'
+import { blocksBelow } from './versions.ts'
 
 export interface HashedContent {
   readonly root: Linked
@@ -51,7 +56,12 @@ export async function hashContent (
     return ++blocks % 256 === 0 ? setImmediate() : undefined
   }
   const folderBlocks = new Map<string, Uint8Array>()
-  const putFolder: PutBlock = (block) => void folderBlocks.set(block.cid.toString(), block.bytes)
+  const putFolder: PutBlock = ({ cid, bytes: block }) => {
+    folderBlocks.set(cid.toString(), block)
+    // This lookup keeps the folder in the cache, even if the comparison stops at one of its parents.
+    cache.keptFolder(cid)
+    return undefined
+  }
   const unchanged = new Map<string, Linked>()
   const skips = (file: Found): boolean => {
     const known = cache.lookUp(file)
@@ -92,19 +102,51 @@ export async function hashContent (
   }
 }
 
-/** Yields the changes from the stored content to the local content. Reads only the stored folders that differ. */
-export function changesFrom (
-  stored: CID | undefined,
+export interface Differences {
+  /** The CID of the local content. It is that of the version if nothing has changed. */
+  readonly root: CID
+  readonly changes: AsyncIterable<Change>
+}
+
+/** Returns the tree of a version's content. `known` has blocks that need not be downloaded. */
+export function versionTree (
+  context: PublishContext,
+  { cid, content, size }: NameVersion,
+  known: HashedContent['folderBlocks'] = new Map()
+): ReadableTree & Pick<NameVersion, 'size'> {
+  const download = blocksBelow(context, CID.parse(cid))
+  // A comparison reads each changed folder twice.
+  const recent = new LruMap<string, Uint8Array>(256)
+  const blockGet: BlockGet = async (each, options) => {
+    const key = each.toString()
+    const local = inlineBlock(each) ?? known.get(key) ?? recent.get(key)
+    if (local !== undefined) return local
+    const bytes = await download(each, options)
+    if (hasPbLinks({ cid: each, bytes })) recent.set(key, bytes)
+    return bytes
+  }
+  return { ...storedTree(CID.parse(content), blockGet), blockGet, size }
+}
+
+/**
+ * Finds the changes from a version to the local content. Reads only the stored folders that differ. Unless `isFull` is
+ * set, an entry whose bytes and attributes are unchanged is no change, even if its stored CID differs.
+ */
+export async function differencesFrom (
+  context: PublishContext,
+  source: Source,
   { root, folderBlocks }: HashedContent,
-  download: BlockGet
-): AsyncIterable<Change> {
-  const blockGet: BlockGet = async (cid, options) => folderBlocks.get(cid.toString()) ?? await download(cid, options)
-  const { entriesOf } = storedTree(root.cid, blockGet)
-  // `folderBlocks` has every local folder, so a local CID that is not in it is a file.
-  return changesBetween(
-    stored && storedTree(stored, blockGet),
-    { root: root.cid, entriesOf: async (cid) => folderBlocks.has(cid.toString()) ? await entriesOf(cid) : undefined }
-  )
+  version: NameVersion | undefined,
+  isFull = false
+): Promise<Differences> {
+  // `folderBlocks` has every local folder, so a local CID that is not in it is a file. An empty block is read as one.
+  const blockGet: BlockGet = async (cid) => folderBlocks.get(cid.toString()) ?? new Uint8Array()
+  const local = { ...storedTree(root.cid, blockGet), blockGet }
+  const stored = version && versionTree(context, version, folderBlocks)
+  const { tree } = stored === undefined || isFull
+    ? { tree: local }
+    : await keepUnchanged(context, source, local, stored)
+  return { root: tree.root, changes: changesBetween(stored, tree) }
 }
 
 /**

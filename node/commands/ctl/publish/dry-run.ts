@@ -1,5 +1,5 @@
 /** `pinswarm publish --dry-run`: lists the changes, and makes the checks that a server would make. */
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { dagSize } from '../../../../src/content/ipfs/dag/dag-size.ts'
 import { parsePath, resolvePath } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { changesBetween, storedTree } from '../../../../src/content/versions/changes.ts'
@@ -9,7 +9,7 @@ import { SharedContentCheck } from '../../../../src/features/publishing/shared-c
 import { UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import type { PublishContext } from '../lookup/requests.ts'
-import { changesFrom, hashContent } from './compare.ts'
+import { differencesFrom, hashContent } from './compare.ts'
 import { printChanges } from './print-changes.ts'
 import { isSite, storedSiteNotes } from './site-checks.ts'
 import type { Upload } from './upload-version.ts'
@@ -36,14 +36,14 @@ export async function previewLocal (
   context: PublishContext,
   upload: Upload,
   state: NameState | undefined,
-  isReadable: boolean
+  { isReadable, isFull }: { readonly isReadable: boolean, readonly isFull: boolean }
 ): Promise<void> {
   const { name, options } = upload
   const hashed = await hashContent(context, upload)
   const base = isReadable ? state?.current : undefined
-  const blockGet = blocksBelow(context, base === undefined ? hashed.root.cid : CID.parse(base.cid))
-  await printChanges(context, name, changesFrom(base && CID.parse(base.content), hashed, blockGet))
-  conclude(context, hashed.root, options, state)
+  const { root, changes } = await differencesFrom(context, upload, hashed, base, isFull)
+  await printChanges(context, name, changes)
+  conclude(context, { cid: root, size: hashed.root.size }, options, state)
 }
 
 export async function previewPath (

@@ -3,7 +3,7 @@
  * Each name has one cache file. It can be deleted at any time, and no failure to read or write it is an error.
  *
  * The first line of the file is the SHA-256 of the rest. The second names the source and the options. Each further line is
- * `<CID> <DAG size> <key>`.
+ * `<CID> <DAG size> <key>`. If an unchanged file or folder has another CID in the stored version, the line has that CID.
  */
 import { CID } from 'multiformats/cid'
 import { createHash } from 'node:crypto'
@@ -65,8 +65,10 @@ export class FileCache {
   readonly #file: string | undefined
   readonly #header: string
   #known = new Map<string, Linked>()
-  /** The keys of the files that are being read, by their path below the source. */
-  readonly #reading = new Map<string, string>()
+  /** The paths of the files that are being read. */
+  readonly #reading = new Set<string>()
+  /** The keys of all files that can be cached, by their path below the source. */
+  readonly #keys = new Map<string, string>()
   /** The entries to save. Files that no longer exist drop out, because they are not looked up. */
   readonly #current = new Map<string, Linked>()
   #isChanged = false
@@ -97,20 +99,41 @@ export class FileCache {
     const settledBefore = Date.now() - settleTime
     const stats = statsOf(path)
     this.#reading.delete(relative)
+    this.#keys.delete(relative)
     if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
     const key = `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino} ${JSON.stringify(relative)}`
+    const known = this.#use(key)
+    this.#keys.set(relative, key)
+    if (known === undefined) this.#reading.add(relative)
+    return known
+  }
+
+  #use (key: string): Linked | undefined {
     const known = this.#current.get(key) ?? this.#known.get(key)
-    if (known === undefined) this.#reading.set(relative, key)
-    else this.#current.set(key, known)
+    if (known !== undefined) this.#current.set(key, known)
     return known
   }
 
   /** Stores the CID of a file that was looked up and then read. */
   set (relative: string, linked: Linked): void {
-    const key = this.#reading.get(relative)
+    if (this.#reading.delete(relative)) this.replace(relative, linked)
+  }
+
+  /** Stores another CID for a file that was looked up, and that has since been found to have that content. */
+  replace (relative: string, linked: Linked): void {
+    const key = this.#keys.get(relative)
     if (key === undefined) return
-    this.#reading.delete(relative)
     this.#current.set(key, linked)
+    this.#isChanged = true
+  }
+
+  /** Returns the stored folder that is known to have the same entries and attributes as the local folder `cid`. */
+  keptFolder (cid: CID): CID | undefined {
+    return this.#use(`folder ${cid}`)?.cid
+  }
+
+  keepFolder (cid: CID, stored: CID): void {
+    this.#current.set(`folder ${cid}`, { cid: stored, size: 0 })
     this.#isChanged = true
   }
 

@@ -1,7 +1,9 @@
 /** Converts the file or folder that is passed to `publish` into the entries of a version. */
 import { realpath } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { UsageError } from '../command.ts'
 import { fileError, type Found, statOf, type Totals } from '../upload/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions } from '../upload/local-walk.ts'
@@ -11,7 +13,7 @@ export class LocalContent {
   /** The absolute path, without symbolic links. */
   readonly path: string
   readonly #source: LocalSource
-  readonly #hasAttributes: boolean
+  readonly #walk: LocalWalk
 
   /**
    * Opens a file or folder. If `given` is a symbolic link, such as `current` in a folder of releases, it is followed.
@@ -32,7 +34,17 @@ export class LocalContent {
     this.path = path
     this.kind = stats.isDirectory() ? 'folder' : 'file'
     this.#source = walk.open(path, given)
-    this.#hasAttributes = walk.hasAttributes
+    this.#walk = walk
+  }
+
+  /** Returns the absolute path of an entry. The empty path is the content itself. */
+  pathOf (relative: string): string {
+    return relative === '' ? this.path : join(this.path, relative)
+  }
+
+  /** Returns the mode and the time that an upload would store for a file. */
+  metadataOf (relative: string): FileMetadata {
+    return this.#walk.metadataOf(this.pathOf(relative))
   }
 
   paths (): AsyncIterable<Found> {
@@ -47,7 +59,7 @@ export class LocalContent {
   async *entries (options: ReadOptions = {}): AsyncGenerator<UploadEntry> {
     // The top folder needs its own entry only to set its mode and modification time, or to clear the ones that it has
     // in the version being edited.
-    const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
+    const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#walk.hasAttributes)
     if (this.kind === 'file' && options.skips?.({ path: this.path, relative: '', kind: 'file' }) === true) return
     for await (const entry of this.#source.entries('', options)) {
       // The root has an empty name, so each path below it starts with a slash, which is removed here.

@@ -22,7 +22,7 @@ import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { LocalContent } from './local-content.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
 import { isSite, requireShareable, siteNotes, storedSiteNotes } from './site-checks.ts'
-import { uploadVersion } from './upload-version.ts'
+import { uploadVersion, warnOfNewCids } from './upload-version.ts'
 import { changesOfVersions, treeOf } from './versions.ts'
 
 const publishFlags = {
@@ -33,7 +33,7 @@ const publishFlags = {
   quiet: toggle('print only the CID of the content, and warnings', 'q'),
   ...walkFlags,
   allowShrink: toggle('accept an empty folder, or less than half the size of the current version'),
-  full: toggle('read and upload every file, even if it seems unchanged'),
+  full: toggle('read and upload every file, even if it seems unchanged, and compute all CIDs anew'),
   maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
 } as const
 type Context = CommandContext<typeof publishFlags> & PublishContext
@@ -171,12 +171,18 @@ async function publishLocal (context: Context, name: string, path: string): Prom
   const cache = new FileCache(folder, name, { path: content.path, preserveMode, preserveMtime })
   if (!flags.full) await cache.load()
   const upload = { name, content, totals, options, cache }
-  if (flags.dryRun) return await previewLocal(context, upload, before.state, before.isReadable)
+  if (flags.dryRun) {
+    return await previewLocal(context, upload, before.state, { isReadable: before.isReadable, isFull: flags.full })
+  }
   const result = await uploadVersion(context, upload, flags.full || !before.isReadable ? undefined : before.state)
     .catch(explainUnsupported).catch(orShortVersion(context, name))
   const isNew = before.isReadable && before.state === undefined
   const changes = result.changes
     ?? (isNew ? { added: totals.files, changed: 0, removed: 0 } : await countStored(context, before, result.version))
+  // Only a full upload has no changes yet.
+  if (result.changes === undefined && before.isReadable && before.state !== undefined) {
+    await warnOfNewCids(context, upload, before.state, result.version)
+  }
   await reportVersion(context, { ...result, changes }, before.state)
   walk.requireUnmodified('the version', 'Publish it again')
 }
@@ -185,7 +191,7 @@ export const publish = command({
   usage: '<folder|file|CID|path>',
   minArguments: 1,
   description:
-    `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are read and uploaded, and unchanged content creates no version.
+    `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
 
 A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped.
 

@@ -14,9 +14,12 @@ import { unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { type ChangeCounts, countChanges } from '../../../../src/content/versions/changes.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions, PublishResult } from '../../../../src/content/versions/names.ts'
+import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { quoted } from '../../invocation.ts'
 import { findName, type PublishContext, sendVersion } from '../lookup/requests.ts'
 import type { Found, Totals } from '../upload/files.ts'
-import { changesFrom, editOf, hashContent, type HashedContent, type Source } from './compare.ts'
+import { differencesFrom, editOf, hashContent, type HashedContent, type Source, versionTree } from './compare.ts'
+import { keepUnchanged } from './kept-entries.ts'
 import { blocksBelow } from './versions.ts'
 
 export interface Upload extends Source {
@@ -37,21 +40,21 @@ const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_
 
 /**
  * Uploads only the differences from the current version. Returns the result, or a string with the reason why all of the
- * content must be uploaded.
+ * content must be uploaded. Returns undefined for a single file that has changed.
  */
 async function sendDifferences (
   context: PublishContext,
-  { name, content, options }: Upload,
+  upload: Upload,
   hashed: HashedContent,
   state: NameState
-): Promise<UploadResult | string> {
-  const { current } = state
-  const found = await toArray(
-    changesFrom(CID.parse(current.content), hashed, blocksBelow(context, CID.parse(current.cid)))
-  )
+): Promise<UploadResult | string | undefined> {
+  const [{ name, content, options }, { current }] = [upload, state]
+  const found = await differencesFrom(context, upload, hashed, current)
+    .then(async ({ changes }) => await toArray(changes))
     .catch(errorText)
   context.signal.throwIfAborted()
   if (typeof found === 'string') return `the current version cannot be read (${found})`
+  if (content.kind === 'file' && found.length > 0) return undefined
   const edit = editOf(found)
   if (edit === undefined) return 'the current version is not a folder that can be edited'
   const { remove, selection } = edit
@@ -85,7 +88,6 @@ async function uploadChanges (
   const hashed = await hashContent(context, upload)
   let state: NameState | undefined = base
   for (let attempt = 1; state !== undefined && attempt <= maxComparisons; attempt++) {
-    if (upload.content.kind === 'file' && hashed.root.cid.toString() !== state.current.content) break
     try {
       const outcome = await sendDifferences(context, upload, hashed, state)
       if (typeof outcome !== 'string') return outcome
@@ -120,6 +122,29 @@ async function cacheUploaded (
       }
     })
   }
+}
+
+/** Warns if a full upload has given unchanged content of a shared name new CIDs, or if that cannot be ruled out. */
+export async function warnOfNewCids (
+  context: PublishContext,
+  { content, totals }: Upload,
+  { name, current, versions }: NameState,
+  version: NameVersion
+): Promise<void> {
+  if (!current.shared) return
+  const [now, before] = [versionTree(context, version), versionTree(context, current)]
+  const kept = await keepUnchanged(context, { content, totals }, now, before).catch(() => undefined)
+  if (kept?.hasKept === false) return
+  const rollback = `${context.program} name rollback ${quoted(name)} ${
+    versionId(current, [version, ...versions])
+  } --share`
+  context.err(
+    `Warning: this upload ${
+      kept === undefined ? 'may have given' : 'gave'
+    } unchanged files or folders new CIDs, and links to their old CIDs no longer work. To restore them, run: ${
+      printable(rollback)
+    }\n`
+  )
 }
 
 /** Publishes the content. If `base` (the current state of the name) is given, tries to upload only the changes. */

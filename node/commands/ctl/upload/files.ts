@@ -217,7 +217,10 @@ const windowsModeOf = (stats: BigIntStats): number | undefined =>
   stats.isFile() && (Number(stats.mode) & 0o200) === 0 ? 0o444 : undefined
 
 /** Returns the mode and the modification time of an entry, or undefined if the entry no longer exists. */
-function attributesOf (path: string, { hasModes = true }: WalkOptions): EntryAttributes | undefined {
+export function attributesOf (
+  path: string,
+  { hasModes = true }: Pick<WalkOptions, 'hasModes'>
+): EntryAttributes | undefined {
   try {
     const stats = lstatSync(onDisk(path), { bigint: true, throwIfNoEntry: false })
     return stats && { mode: hasModes ? Number(stats.mode) & 0o7777 : windowsModeOf(stats), mtimeNs: stats.mtimeNs }

@@ -5,10 +5,11 @@ import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
-import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { splitTime, storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { repeated, toggle, type Values } from '../command.ts'
 import { Exclusions } from './exclusions.ts'
-import { entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'
+import { attributesOf, entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'
 import type { OwnFolder } from './own-folders.ts'
 
 export const walkFlags = {
@@ -111,6 +112,17 @@ export class LocalWalk {
         entriesAt(path, name, optionsOf(options), (file, what) => {
           if (options?.isUpload !== false) this.#modified.add(`${file} was ${what}`)
         })
+    }
+  }
+
+  /** Returns the mode and the time that this walk stores for a file, as a reader of the stored file gets them. */
+  metadataOf (path: string): FileMetadata {
+    const { preserveMode, preserveMtime } = this.#options
+    const { mode = 0, mtimeNs = 0n } = this.hasAttributes ? attributesOf(path, this.#options) ?? {} : {}
+    const [seconds, nanoseconds] = splitTime(mtimeNs)
+    return {
+      mode: preserveMode === true && mode !== 0 ? mode : undefined,
+      mtime: preserveMtime === true ? Number(seconds) + nanoseconds / 1e9 : undefined
     }
   }
 

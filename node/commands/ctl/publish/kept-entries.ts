@@ -1,0 +1,132 @@
+/**
+ * Finds the entries whose CIDs differ from those in a stored version although they are unchanged. Another program may
+ * have stored them with other settings, such as kubo with CIDv0. Their CIDs are kept, so that links to them work.
+ */
+import * as dagPb from '@ipld/dag-pb'
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
+import type { Linked } from '../../../../src/content/adder/directory.ts'
+import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
+import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
+import { type FileMetadata, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import type { Tree } from '../../../../src/content/versions/changes.ts'
+import { versionsOf } from '../../../../src/model/blocks/block.ts'
+import { UsageError } from '../command.ts'
+import { hasSameBytes } from '../download/same-bytes.ts'
+import type { PublishContext } from '../lookup/requests.ts'
+import { uploadBar } from '../progress.ts'
+import type { Totals } from '../upload/files.ts'
+import type { FileCache } from './file-cache.ts'
+import type { LocalContent } from './local-content.ts'
+
+/** A tree, with the reader of its blocks. */
+export interface ReadableTree extends Tree {
+  readonly blockGet: BlockGet
+}
+
+export interface Comparison {
+  readonly content: LocalContent
+  readonly totals: Totals
+  /** Receives the results. It must have been filled from the same content as the local tree. */
+  readonly cache?: FileCache | undefined
+}
+
+export interface Kept {
+  /** The local tree, in which each unchanged entry has its stored CID. */
+  readonly tree: Tree
+  /** True if a CID was replaced. */
+  readonly hasKept: boolean
+}
+
+const isSameMetadata = (one: FileMetadata = {}, other: FileMetadata = {}): boolean =>
+  one.mode === other.mode && one.mtime === other.mtime
+
+/** Returns the root node of a folder, or undefined for anything else. */
+async function folderNode (cid: CID, { blockGet }: ReadableTree) {
+  const node = cid.code === dagPb.code ? unixFsNode(cid, await blockGet(cid, {})) : undefined
+  return node?.kind === 'directory' || node?.kind === 'shard' ? node : undefined
+}
+
+/** Returns the entries and the metadata of a folder. Returns undefined for a file, or if a name is repeated. */
+async function readFolder (cid: CID, tree: ReadableTree) {
+  const node = await folderNode(cid, tree)
+  if (node === undefined) return undefined
+  const entries = new Map<string, Linked>()
+  for await (const link of directoryLinks(node, tree.blockGet, {})) {
+    if (entries.has(link.name)) return undefined
+    entries.set(link.name, { cid: link.cid, size: Number(link.size) })
+  }
+  return { entries, metadata: node.metadata }
+}
+
+/**
+ * Compares the entries whose CIDs differ between `local`, which is the tree of the local content, and `stored`. A file
+ * is unchanged if its bytes and attributes match. A folder is unchanged if its attributes and all of its entries are.
+ */
+export async function keepUnchanged (
+  { err, signal, isQuiet }: PublishContext,
+  { content, totals, cache }: Comparison,
+  local: ReadableTree,
+  stored: ReadableTree & Pick<Linked, 'size'>
+): Promise<Kept> {
+  /** The entries of each changed folder, by the CID object in its parent, because equal CIDs can be at several paths. */
+  const changedFolders = new Map<CID, ReadonlyMap<string, CID>>()
+  const bar = uploadBar(totals.bytes, err, isQuiet)
+  let [compared, filesRead, hasKept] = [0, 0, false]
+
+  async function isSameFile (path: string, old: Linked): Promise<boolean> {
+    filesRead++
+    const isSame = await hasSameBytes(content.pathOf(path), old.cid, stored.blockGet, {
+      signal,
+      matchesMetadata: (metadata) => isSameMetadata(metadata, content.metadataOf(path)),
+      onBytes: (bytes) => bar?.update(compared += bytes)
+    }).catch((error: unknown) => {
+      // A file that cannot be read counts as changed, so that its upload reports the cause.
+      if (error instanceof UsageError) return false
+      throw error
+    })
+    if (isSame) cache?.replace(path, old)
+    return isSame
+  }
+
+  async function isSameFolder (path: string, cid: CID, old: Linked): Promise<boolean> {
+    if (cache?.keptFolder(cid)?.equals(old.cid) === true) return true
+    const [now, before] = [await readFolder(cid, local), await readFolder(old.cid, stored)]
+    if (now === undefined || before === undefined) return false
+    const entries = new Map(Array.from(now.entries, ([name, entry]) => [name, entry.cid]))
+    const [earlierReads, folders] = [filesRead, [] as Array<() => Promise<void>>]
+    await forEachConcurrently([...entries], 8, async ([name, each]) => {
+      const former = before.entries.get(name)
+      if (former === undefined || former.cid.equals(each)) return
+      const isFolder = await folderNode(each, local) !== undefined
+      const keep = async () => void entries.set(name, await kept(path === '' ? name : `${path}/${name}`, each, former))
+      // Subfolders are compared one at a time, which limits the number of open files.
+      if (isFolder) folders.push(keep)
+      else await keep()
+    })
+    for (const keep of folders) await keep()
+    changedFolders.set(cid, entries)
+    const isSame = isSameMetadata(now.metadata, before.metadata) && entries.size === before.entries.size
+      && [...entries].every(([name, each]) => each.equals(before.entries.get(name)?.cid))
+    // Remember only what follows from the CIDs. A file on disk may have changed since the folder's CID was computed.
+    if (isSame && filesRead === earlierReads) cache?.keepFolder(cid, old.cid)
+    return isSame
+  }
+
+  /** Returns the stored CID if the entry is unchanged, and otherwise the local one. */
+  async function kept (path: string, cid: CID, old: Linked): Promise<CID> {
+    if (cid.equals(old.cid)) return cid
+    const isSame = versionsOf(cid).some((each) => each.equals(old.cid))
+      || await (await folderNode(cid, local) === undefined ? isSameFile(path, old) : isSameFolder(path, cid, old))
+    hasKept ||= isSame
+    return isSame ? old.cid : cid
+  }
+
+  try {
+    const root = await kept('', local.root, { cid: stored.root, size: stored.size })
+    return { tree: { root, entriesOf: async (cid) => changedFolders.get(cid) ?? await local.entriesOf(cid) }, hasKept }
+  } finally {
+    bar?.clear()
+    await cache?.save()
+  }
+}
