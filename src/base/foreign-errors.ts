@@ -42,6 +42,10 @@ export const codeOfStatus = (
   { error, errorCode }: { readonly error: string, readonly errorCode?: ErrorCode | undefined }
 ): ErrorCode | undefined => errorCode ?? codeOfText(error)
 
+/** Returns true for the messages with which the REST API and the RPC server of pinswarm up to 0.5.0 refuse a move. */
+export const lacksMoves = (text: string): boolean =>
+  /^(?:upload: must be one of folder, file, edit|move: unknown field\. Use kind, path, remove)$/.test(text)
+
 /** Reads the numbers in Go's message for `not_enough_peers`. */
 export function peerCountsIn (text: string): { readonly needed: number, readonly available: number } | undefined {
   const [, needed, available] = /least: (\d+)\..*candidates: (\d+)\./s.exec(text.slice(0, maxLength)) ?? []

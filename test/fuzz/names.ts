@@ -11,7 +11,8 @@ import { sampleRecord } from '../src/content/versions/versions.ts'
 import type { Decoder } from './decoder.ts'
 
 const errors = ['DecodeError', 'InvalidValueError']
-const publish = `{"name":"n","source":{"kind":"edit","remove":["a"]},"options":{"keep":2,"replaces":[],"share":true}}
+const publish =
+  `{"name":"n","source":{"kind":"edit","remove":["a"],"move":[{"from":"d","to":"e/f"}]},"options":{"keep":2,"replaces":[],"share":true}}
 {"kind":"file","path":"b","mode":420,"mtimeNs":"-15"}
 
 {"kind":"symlink","path":"c","target":"b"}

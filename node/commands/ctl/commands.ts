@@ -58,11 +58,13 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       async () => (await import('./publish/publish.ts')).publish
     ),
     name: {
-      summary: 'List, compare, roll back and remove published versions',
+      summary: 'List, compare, edit and roll back published versions',
       commands: {
         ls: lazy('List the names', async () => (await import('./publish/name-list.ts')).ls),
         log: lazy('List the versions of a name', async () => (await import('./publish/name-list.ts')).log),
         diff: lazy('List the changes between two versions', async () => (await import('./publish/name-diff.ts')).diff),
+        put: lazy('Add a file or folder to a name', async () => (await import('./publish/name-put.ts')).put),
+        mv: lazy('Move or rename a path in a name', async () => (await import('./publish/name-change.ts')).mv),
         rollback: lazy(
           'Make an earlier version current again',
           async () => (await import('./publish/name-change.ts')).rollback
@@ -72,7 +74,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'Make a name private again',
           async () => (await import('./commands/share/unshare.ts')).nameUnshare
         ),
-        rm: lazy('Remove a name, or one of its versions', async () => (await import('./publish/name-change.ts')).rm)
+        rm: lazy(
+          'Remove a name, one of its versions, or a path in it',
+          async () => (await import('./publish/name-change.ts')).rm
+        )
       }
     },
     ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),

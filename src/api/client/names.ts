@@ -1,9 +1,10 @@
 /** The REST API calls that list, read, publish and remove names. */
-import type { AbortOptions } from '../../base/component.ts'
+import { type AbortOptions, errorText } from '../../base/component.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
+import { lacksMoves } from '../../base/foreign-errors.ts'
 import type { Names, NameSource, NameState, PublishOptions, PublishResult } from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
@@ -29,14 +30,25 @@ export interface NameCalls extends Omit<Names, 'publish'> {
 }
 
 /**
- * Returns the parts of the multipart request body. For an edit, the first part lists the paths to remove. For a folder,
- * the first part is the folder itself.
+ * Returns true for an edit with moves. It is sent as its own kind of upload, so that servers up to 0.5.0 refuse it
+ * instead of making only its other changes.
+ */
+const hasMoves = (source: NameSource<UploadEntries>): boolean =>
+  source.kind === 'edit' && source.move !== undefined && source.move.length !== 0
+
+/** Returns the list of the paths that an edit moves and removes. */
+const listOfPaths = (edit: Extract<NameSource<UploadEntries>, { readonly kind: 'edit' }>): string =>
+  hasMoves(edit) ? JSON.stringify({ move: edit.move, remove: edit.remove }) : edit.remove?.join('\0') ?? ''
+
+/**
+ * Returns the parts of the multipart request body. For an edit, the first part lists the paths to move and remove. For
+ * a folder, the first part is the folder itself.
  */
 function partsOf (source: Exclude<NameSource<UploadEntries>, { readonly kind: 'path' }>): UploadEntries {
   const { entries } = source
   if (source.kind === 'file') return entries
   const first: UploadEntry = source.kind === 'edit'
-    ? { kind: 'file', path: '', content: bytesOfName(source.remove?.join('\0') ?? '') }
+    ? { kind: 'file', path: '', content: bytesOfName(listOfPaths(source)) }
     : { kind: 'directory', path: '' }
   const all = async function* (): AsyncGenerator<UploadEntry> {
     yield first
@@ -84,7 +96,9 @@ export function nameCalls (client: JsonClient): NameCalls {
       const input = {
         ...options,
         request: options.request ?? newRequestId(),
-        ...source.kind === 'path' ? { path: source.path } : { upload: source.kind },
+        ...source.kind === 'path'
+          ? { path: source.path }
+          : { upload: hasMoves(source) ? 'move' as const : source.kind },
         name: parseName(name),
         'keep-for': options.keepFor,
         'refuse-shrink': options.refuseShrink,
@@ -98,6 +112,12 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
+        if (lacksMoves(errorText(error))) {
+          throw new ApiError(501, 'the server runs pinswarm 0.5.0 or earlier, which cannot move paths. Upgrade it', {
+            cause: error,
+            errorCode: 'unknown_method'
+          })
+        }
         await upload?.explainFailure(error)
         const probe = hasStatus(error, 0) ? probeOf(source) : undefined
         if (probe === undefined) throw error

@@ -38,7 +38,9 @@ export const namesApi = define({
   }),
   namePublish: route('POST', '/names/:name', ['pin'], {
     query: {
-      upload: optional(choice(['folder', 'file', 'edit'])).about('what the body holds. The default is `folder`'),
+      upload: optional(choice(['folder', 'file', 'edit', 'move'])).about(
+        'what the body holds. The default is `folder`'
+      ),
       path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
       'max-size': optional(whole()).about('the most bytes to read from `path`. Required for `/ipns/`'),
       size: optional(whole()).about('the expected size of the upload in bytes'),
@@ -63,7 +65,7 @@ export const namesApi = define({
     returns: 'the version',
     bodyType: 'multipart/form-data',
     body:
-      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL',
+      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL. `move` is an edit whose first file has no name, and holds JSON such as `{"move": [{"from": "a", "to": "b/a"}], "remove": ["c"]}`',
     failures: {
       400: 'invalid name, setting or body',
       409: 'the version was refused. With the code `heads_changed`, the field `heads` lists the actual heads',

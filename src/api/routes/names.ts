@@ -1,23 +1,27 @@
 /** Routes that list, publish, download and remove names, which are stable addresses for content that changes. */
 import { nameOfBytes } from '../../base/encoding/file-names.ts'
+import { parseJson } from '../../base/encoding/go/json.ts'
+import { struct } from '../../base/encoding/json-codec.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
+import { editFields } from '../../content/versions/edit-json.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, nameNotFound, type Names, type NameSource } from '../../content/versions/names.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import { isUploadToken } from '../auth/scopes.ts'
 import { nameContentApi } from '../definitions/name-content.ts'
 import { namesApi } from '../definitions/names.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { type ApiResponse, errorToJson, failure, json } from '../http/response.ts'
 import { openUpload, uploadHeaders } from './add.ts'
 import { serveContent } from './content.ts'
 import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-const maxRemovalBytes = 16 * 2 ** 20
+const maxListBytes = 16 * 2 ** 20
+const editJson = struct(editFields)
 
 type NamesOf = (context: RouteContext) => Names
 
@@ -28,24 +32,33 @@ function clusterNames ({ cluster }: RouteContext): Names {
 
 /**
  * Parses an upload that edits the content of a name. If the first entry is a file with an empty path, it lists the
- * paths to remove, separated by NUL. All other entries are content to add.
+ * paths to remove, separated by NUL. With `hasMoves`, that file is required, and lists the moves and removals as JSON.
+ * All other entries are content to add.
  */
-async function editOf (upload: AsyncIterable<AddEntry>): Promise<NameSource> {
+async function editOf (upload: AsyncIterable<AddEntry>, hasMoves: boolean): Promise<NameSource> {
   const iterator = upload[Symbol.asyncIterator]()
   const rest = { [Symbol.asyncIterator]: () => iterator }
   const first = (await iterator.next()).value as AddEntry
   if (first.kind !== 'file' || first.path !== '') {
+    if (hasMoves) throw badRequest('the first part must be a file without a name that lists the moves')
     const entries = async function* (): AsyncGenerator<AddEntry> {
       yield first
       yield* rest
     }
     return { kind: 'edit', entries: entries() }
   }
-  const list = await bufferUpTo(maxRemovalBytes, first.content)
+  const list = await bufferUpTo(maxListBytes, first.content)
   if (!(list instanceof Uint8Array)) {
-    throw new ApiError(409, 'the edit removes too many paths. Upload the whole folder', { errorCode: 'edit_refused' })
+    throw new ApiError(409, 'the edit lists too many paths. Upload the whole folder', { errorCode: 'edit_refused' })
   }
-  return { kind: 'edit', entries: rest, remove: nameOfBytes(list).split('\0').filter((path) => path !== '') }
+  const text = nameOfBytes(list)
+  const paths = hasMoves
+    ? orBadRequest(
+      () => editJson.decode(parseJson(text), 'moves', true),
+      (reason) => `invalid list of moves: ${reason}`
+    )
+    : { remove: text.split('\0').filter((path) => path !== '') }
+  return { kind: 'edit', entries: rest, ...paths }
 }
 
 const publishRoute = (namesOf: NamesOf): RestRoute =>
@@ -56,8 +69,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
     try {
       const source: NameSource = upload === undefined
         ? { kind: 'path', path }
-        : kind === 'edit'
-        ? await editOf(upload.entries)
+        : kind === 'edit' || kind === 'move'
+        ? await editOf(upload.entries, kind === 'move')
         : { kind, entries: upload.entries }
       const result = await names.publish(name, source, {
         signal: request.signal,

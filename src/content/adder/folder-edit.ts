@@ -1,11 +1,12 @@
 /** Changes a UnixFS folder. Only the directories along the changed paths are read and built again. */
 import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
 import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { directoryLinks } from '../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
-import { encodeAttributes } from './attributes.ts'
+import { encodeAttributes, nsPerSecond } from './attributes.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { type Folder, invalidPath, putFolder, segmentsOf } from './tree.ts'
@@ -17,6 +18,12 @@ const quoted = (segments: readonly string[]): string => JSON.stringify(segments.
 /** The stored folder from which an edit starts. */
 export interface BaseFolder extends Linked, AbortOptions {
   readonly blockGet: BlockGet
+}
+
+/** Returns the exact modification time of a UnixFS node in ns. The time in `FileMetadata` is rounded. */
+function mtimeOf (block: Uint8Array): bigint | undefined {
+  const { mtime } = UnixFS.unmarshal(dagPb.decode(block).Data ?? new Uint8Array())
+  return mtime && mtime.secs * nsPerSecond + BigInt(mtime.nsecs ?? 0)
 }
 
 export class FolderEdit {
@@ -40,6 +47,25 @@ export class FolderEdit {
     const segments = segmentsOf(path)
     const parent = await this.#open(segments.slice(0, -1))
     if (!parent.delete(segments.at(-1) ?? '')) throw editRefused(`cannot remove ${quoted(segments)}: it does not exist`)
+  }
+
+  /** Moves a file or a folder, and creates the missing parents of `to`. Never replaces an entry. */
+  async move (from: string, to: string): Promise<void> {
+    const [source, target] = [segmentsOf(from), segmentsOf(to)]
+    const [oldName, newName] = [source.at(-1), target.at(-1)]
+    if (oldName === undefined || newName === undefined) throw invalidPath('the paths of a move must not be empty')
+    const refused = (reason: string): Error =>
+      editRefused(`cannot move ${quoted(source)} to ${quoted(target)}: ${reason}`)
+    const oldParent = await this.#open(source.slice(0, -1))
+    const entry = oldParent.get(oldName)
+    if (entry === undefined) throw refused('it does not exist')
+    if (source.every((name, depth) => name === target[depth])) {
+      throw refused(source.length === target.length ? 'it is already there' : 'nothing can be moved into itself')
+    }
+    const newParent = await this.#open(target.slice(0, -1))
+    if (newParent.has(newName)) throw refused('the destination exists. Remove it first, or choose another path')
+    oldParent.delete(oldName)
+    newParent.set(newName, entry)
   }
 
   /** Adds a folder, or sets the attributes of one that exists. */
@@ -72,12 +98,17 @@ export class FolderEdit {
     return result as Linked
   }
 
-  /** Yields each entry of the base folder that this edit leaves unchanged, with its path. */
-  *untouched (folder = this.#top, parent = ''): Generator<readonly [path: string, entry: Linked]> {
+  /**
+   * Yields the new path of everything but the added files. An entry of the base folder that keeps its CID is yielded
+   * with its path. A folder that is built again has no CID yet, and is followed by its entries.
+   */
+  *paths (folder = this.#top, parent = ''): Generator<readonly [path: string, stored?: Linked]> {
     for (const [name, entry] of folder) {
       const path = parent === '' ? name : `${parent}/${name}`
-      if (entry instanceof Map) yield* this.untouched(entry, path)
-      else if (!this.#added.has(entry)) yield [path, entry]
+      if (entry instanceof Map) {
+        yield [path]
+        yield* this.paths(entry, path)
+      } else if (!this.#added.has(entry)) yield [path, entry]
     }
   }
 
@@ -100,11 +131,16 @@ export class FolderEdit {
   async #read (node: Linked): Promise<Folder | undefined> {
     if (this.#base === undefined || this.#added.has(node) || node.cid.code !== dagPb.code) return undefined
     const { blockGet, signal } = this.#base
-    const directory = unixFsNode(node.cid, await blockGet(node.cid, { signal }))
+    const block = await blockGet(node.cid, { signal })
+    const directory = unixFsNode(node.cid, block)
     if (directory.kind !== 'directory' && directory.kind !== 'shard') return undefined
     const folder: Folder = new Map()
-    // An edited folder keeps its mode. Its modification time is dropped, because it would be wrong after the edit.
-    folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
+    // An edited folder keeps its mode and its modification time, unless `addFolder` replaces them.
+    const { mode, mtime } = directory.metadata ?? {}
+    folder.attributes = encodeAttributes(
+      { kind: 'directory', mode, mtimeNs: mtime === undefined ? undefined : mtimeOf(block) },
+      { preserveMode: true, preserveMtime: true }
+    )
     for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
       // A malformed sharded directory can link to the same shard many times. This check also stops the walk of such a
       // directory, because its names repeat.

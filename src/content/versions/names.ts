@@ -59,18 +59,30 @@ export interface NameSummary extends NameHeads {
   readonly versionCount: number
 }
 
+/** Moves or renames a file or a folder, which keeps its CID. `to` is its complete new path. */
+export interface PathMove {
+  readonly from: string
+  readonly to: string
+}
+
 /**
  * The content of a new version.
  *
  * - `folder`: the entries of a folder, with paths that are relative to it.
  * - `file`: exactly one entry, whose path is ignored.
- * - `edit`: changes to the folder of the current version. The paths in `remove` are deleted first, and then the entries
- *   are added. An added file overwrites an existing file at the same path.
+ * - `edit`: changes to the folder of the current version. The paths in `remove` are deleted first, then the moves
+ *   are made in their order, and then the entries are added. An added file overwrites an existing file at the same
+ *   path, but a move never does. Missing parent folders are created. Servers up to 0.5.0 refuse a move.
  * - `path`: a CID or an `/ipfs/` path in the cluster, or an `/ipns/` path, which requires `maxSize`.
  */
 export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
   | { readonly kind: 'folder' | 'file', readonly entries: Entries }
-  | { readonly kind: 'edit', readonly entries: Entries, readonly remove?: readonly string[] | undefined }
+  | {
+    readonly kind: 'edit',
+    readonly entries: Entries,
+    readonly remove?: readonly string[] | undefined,
+    readonly move?: readonly PathMove[] | undefined
+  }
   | { readonly kind: 'path', readonly path: string }
 
 /** An option with the default `inherited` keeps the value that the current version has. */

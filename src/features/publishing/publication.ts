@@ -100,16 +100,20 @@ export class Publication {
     if (source.kind === 'path') return await this.#storePath(source.path)
     const entries = abortableEntries(source.entries, signal)
     if (source.kind === 'file') return await importSingleFile(entries, this.#put, this.#request)
-    const folder = source.kind === 'edit' ? await this.#openBase(source.remove ?? []) : new FolderEdit()
+    const folder = source.kind === 'edit' ? await this.#openBase(source) : new FolderEdit()
     const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put, this.#request)
     if (this.#base !== undefined && source.kind === 'edit') {
       const blockGet = blockReader(this.#components, this.#base.pin.cid)
-      for (const [path, { cid }] of folder.untouched()) await this.#check?.stored(path, cid, blockGet, { signal })
+      // Moved entries are checked at their new paths, where other rules may apply.
+      for (const [path, stored] of folder.paths()) {
+        if (stored === undefined) this.#check?.path(path)
+        else await this.#check?.stored(path, stored.cid, blockGet, { signal })
+      }
     }
     return content
   }
 
-  async #openBase (remove: readonly string[]): Promise<FolderEdit> {
+  async #openBase ({ remove = [], move = [] }: Extract<NameSource, { readonly kind: 'edit' }>): Promise<FolderEdit> {
     const [base, { name, signal }] = [this.#base, this.#request]
     if (base === undefined) throw editRefused(`${JSON.stringify(name)} does not exist, so it cannot be edited`)
     this.#reliesOnBase = await isHeld(this.#components, base.pin, { signal })
@@ -120,6 +124,7 @@ export class Publication {
     const blockGet = blockReader(this.#components, base.pin.cid)
     const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal })
     for (const path of remove) await folder.remove(path)
+    for (const { from, to } of move) await folder.move(from, to)
     return folder
   }
 

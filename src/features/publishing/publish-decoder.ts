@@ -15,6 +15,7 @@ import {
 } from '../../base/encoding/json-codec.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
+import { editFields } from '../../content/versions/edit-json.ts'
 import type { NameSource, PublishOptions } from '../../content/versions/names.ts'
 import type { PublishPart } from '../../network/rpc/methods.ts'
 
@@ -33,7 +34,7 @@ const requestJson = struct({
   source: struct({
     kind: choice(['folder', 'file', 'edit', 'path']),
     path: optional(text),
-    remove: optional(listOf(text))
+    ...editFields
   }),
   options: object(optionFields)
 })
@@ -77,10 +78,11 @@ export async function readPublish (
   }
   // Refuse unknown options. A newer client may send a precondition that this release does not know, and ignoring it
   // could replace the wrong version.
-  const { source: { kind, path = '', remove }, ...request } = requestJson
+  const { source: { kind, path = '', remove, move }, ...request } = requestJson
     .decode(parseJson((await next()).json), 'request', true)
+  if (move !== undefined && kind !== 'edit') throw new DecodeError('only an edit can move paths')
   const entries = entriesOf(next)
-  if (kind !== 'path') return { ...request, source: { kind, entries, remove } }
+  if (kind !== 'path') return { ...request, source: { kind, entries, remove, move } }
   if ((await entries.next()).done !== true) throw new DecodeError('a request to publish a path must have no entries')
   return { ...request, source: { kind, path } }
 }

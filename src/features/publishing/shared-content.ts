@@ -30,6 +30,7 @@ async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenera
   yield bytes
 }
 
+const identityFile = 'identity.json'
 /** The number of bytes at the start of `identity.json` that are searched for a private key. */
 const identityStart = 4096
 
@@ -52,7 +53,7 @@ export class SharedContentCheck {
   /** The names of the dotfiles and dot folders that the content may have. */
   readonly allowed: readonly string[]
   /** The content checks for specific files, by path. */
-  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], ['identity.json', withoutPrivateKey]])
+  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], [identityFile, withoutPrivateKey]])
 
   constructor (name: string, allowed: readonly string[]) {
     this.allowed = allowed
@@ -63,8 +64,8 @@ export class SharedContentCheck {
   async *entries (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
     for await (const entry of entries) {
       const path = segmentsOf(entry.path).join('/')
-      this.#checkPath(path)
-      const check = this.files.get(path)
+      this.path(path)
+      const check = this.#checkOf(path)
       yield entry.kind === 'file' && check !== undefined
         ? { ...entry, content: check(entry.content), whole: undefined }
         : entry
@@ -74,15 +75,16 @@ export class SharedContentCheck {
   /** Checks content that the cluster already stores. `path` is the location of that content in the new version. */
   async stored (path: string, cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<void> {
     for await (const entry of pathsBelow({ path, cid }, blockGet, options)) {
-      this.#checkPath(entry.path)
-      const check = this.files.get(entry.path)
+      this.path(entry.path)
+      const check = this.#checkOf(entry.path)
       if (check === undefined) continue
       const file = await readContent(entry.cid.toString(), blockGet, options)
       if (file.kind === 'file') { for await (const _ of check(file.content())); }
     }
   }
 
-  #checkPath (path: string): void {
+  /** Throws if a path has a hidden name that is not allowed. */
+  path (path: string): void {
     const hidden = segmentsOf(path).find((name) => name.startsWith('.') && !this.allowed.includes(name))
     if (hidden === undefined) return
     const quoted = (text: string): string => JSON.stringify(text.toWellFormed())
@@ -94,5 +96,10 @@ export class SharedContentCheck {
       }, because it is hidden. Remove it, or use --allow-hidden ${argument}`,
       { errorCode: 'hidden_file' }
     )
+  }
+
+  /** Returns the check for a file. A key is refused in every folder, because an edit can put or move it anywhere. */
+  #checkOf (path: string): FileCheck | undefined {
+    return this.files.get(path.endsWith(`/${identityFile}`) ? identityFile : path)
   }
 }

@@ -1,14 +1,17 @@
-/** `pinswarm name rollback`, `name set` and `name rm`. */
+/** `pinswarm name rollback`, `name set`, `name mv` and `name rm`. */
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { segmentsOf } from '../../../../src/content/adder/tree.ts'
 import { defaultSettings, headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import { command, type CommandContext, repeated, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, dashed, repeated, toggle, UsageError } from '../command.ts'
 import { printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
 import { requireName, sendVersion } from '../lookup/requests.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
+import { destinationOf, editName, folderFinder, innerPath, requireNoConflicts } from './path-edit.ts'
 import { selectVersion } from './versions.ts'
 
 /** Publishes the content of a version again, unless the name has changed since `state` was read. */
@@ -57,19 +60,13 @@ export const set = command({
   ],
   flags: { ...versionFlags, denyHidden: repeated('name', 'undo --allow-hidden for this name; can be repeated') },
   run: async (context) => {
-    const { args: [name], flags, program } = context
+    const { args: [name], flags } = context
     const { keep, keepFor, copies, share, allowHidden, denyHidden } = flags
     if ((keep ?? keepFor ?? copies ?? allowHidden[0] ?? denyHidden[0]) === undefined && !share) {
       throw new UsageError('give a setting to change, as in: name set photos --keep 30')
     }
     const state = await requireName(context, name)
-    if (state.conflicts.length > 0) {
-      throw new UsageError(
-        `this would replace the conflicts of ${
-          JSON.stringify(state.name)
-        }. Choose a version first, with "${program} name log" and "${program} name rollback"`
-      )
-    }
+    requireNoConflicts(context, state)
     const allowed = allowedHidden(flags, state)
     const unknown = denyHidden.find((each) => !allowed.includes(each) || defaultSettings.hidden.includes(each))
     if (unknown !== undefined) throw new UsageError(`${JSON.stringify(unknown)} was not added with --allow-hidden`)
@@ -77,17 +74,73 @@ export const set = command({
   }
 })
 
+export const mv = command({
+  usage: '<NAME> <FROM> <TO>',
+  minArguments: 3,
+  description:
+    `Moves or renames a file or folder inside a name, as a new version. Nothing is uploaded, and everything that is moved keeps its CID.
+
+If TO is an existing folder or ends with a slash, FROM is moved into it. Missing folders are created. Nothing is ever overwritten: remove the destination first, with \`name rm --path\`.`,
+  examples: [
+    ['name mv docs draft.txt final.txt', 'rename a file'],
+    ['name mv photos trip 2026/', 'move a folder into the folder 2026'],
+    ['name mv photos 2026/trip /', 'move it back to the top']
+  ],
+  flags: versionFlags,
+  run: async (context) => {
+    const [name, source = '', target = ''] = context.args
+    const from = innerPath(source)
+    await editName(context, await requireName(context, name), async ({ current }) => {
+      const to = await destinationOf(target, segmentsOf(from).at(-1) ?? '', folderFinder(context, current))
+      return { source: () => ({ kind: 'edit', entries: [], move: [{ from, to }] }), summary: `Moved ${from} to ${to}.` }
+    })
+  }
+})
+
+const pathFlags = { ...versionFlags, allowShrink: toggle('with --path, allow removing more than half of the content') }
+const rmFlags = {
+  yes: toggle('do not ask for confirmation', 'y'),
+  path: repeated('PATH', 'remove only this file or folder, as a new version; can be repeated'),
+  ...pathFlags
+} as const
+
+async function removePaths (context: CommandContext<typeof rmFlags>): Promise<void> {
+  const { args: [name, id], flags } = context
+  if (id !== undefined) throw new UsageError('give either a version or --path. A stored version cannot be changed')
+  const paths = [...new Set(flags.path.map(innerPath))]
+  const remove = paths.filter((path) => !paths.some((folder) => path.startsWith(`${folder}/`)))
+  await editName(context, await requireName(context, name), () => ({
+    source: () => ({ kind: 'edit', entries: [], remove }),
+    options: { refuseShrink: !flags.allowShrink }
+  })).catch((cause: unknown) => {
+    if (errorCodeOf(cause) !== 'content_shrunk') throw cause
+    throw new UsageError('this would remove more than half of the content. To do so, use --allow-shrink', { cause })
+  })
+}
+
 export const rm = command({
   usage: '<NAME> [VERSION]',
   minArguments: 1,
   description:
     `Removes a name with all of its versions, after a confirmation, or removes one version. If that is the current version, the previous one becomes current.
 
+With --path, it publishes a new version without that file or folder instead. Earlier versions still have it. The flags for the new version, such as --share, require --path.
+
 \`pin restore\` brings removed versions back, as long as their content has not been deleted.`,
-  examples: [['name rm photos k3x7qa', 'remove one version'], ['name rm --yes photos', 'remove all versions']],
-  flags: { yes: toggle('do not ask for confirmation', 'y') },
+  examples: [
+    ['name rm photos --path 2025/blurry.jpg', 'remove one file'],
+    ['name rm photos k3x7qa', 'remove one version'],
+    ['name rm --yes photos', 'remove all versions']
+  ],
+  flags: rmFlags,
   run: async (context) => {
     const { client, args: [given, id], flags, err, signal } = context
+    if (flags.path.length > 0) return await removePaths(context)
+    // Such a flag shows that the user meant to remove a path, and not the name.
+    const stray = Object.entries(pathFlags).find(([key, { initial }]) =>
+      flags[key as keyof typeof pathFlags] !== initial
+    )
+    if (stray !== undefined) throw new UsageError(`--${dashed(stray[0])} requires --path, so nothing was removed`)
     const state = await requireName(context, given)
     const { name, versions } = state
     if (id === undefined) return await removeNames(context, [state], flags.yes)

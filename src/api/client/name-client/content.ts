@@ -1,7 +1,7 @@
 /** The forms in which an application can pass the content of a version. */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
-import type { NameSource } from '../../../content/versions/names.ts'
+import type { NameSource, PathMove } from '../../../content/versions/names.ts'
 import { type AddInput, entriesOf, singleRootOf } from '../add-input.ts'
 import { withStreams } from '../streams/upload-streams.ts'
 import type { UploadEntries } from '../upload.ts'
@@ -19,6 +19,7 @@ export type NameContent =
   | CID
   | NameSource<AddInput>
   | { readonly kind: 'edit', readonly remove: readonly string[] }
+  | { readonly kind: 'edit', readonly move: readonly PathMove[], readonly remove?: readonly string[] | undefined }
 
 /** Calls `publish` with the source that the content describes, and releases the content's streams afterwards. */
 export async function withSource<T> (

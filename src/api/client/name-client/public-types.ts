@@ -7,6 +7,7 @@ export type {
   NameState,
   NameSummary,
   NameVersion,
+  PathMove,
   PublishOptions,
   PublishRestrictions,
   PublishResult,

@@ -1,0 +1,45 @@
+/** Opens a file or folder of this computer for a new version, and checks that it may be published. */
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
+import type { NameState } from '../../../../src/content/versions/names.ts'
+import { type CtlContext, UsageError, type Values } from '../command.ts'
+import { listedPath, LocalWalk, type walkFlags } from '../upload/local-walk.ts'
+import { allowedHidden, type VersionFlags } from './flags.ts'
+import { LocalContent } from './local-content.ts'
+
+type Flags = VersionFlags & Values<typeof walkFlags> & { readonly allowShrink: boolean, readonly dryRun?: boolean }
+
+/** Opens and checks the local content. Warns about the files that will be left out. */
+export async function openLocal (
+  { flags, err }: CtlContext & { readonly flags: Flags },
+  path: string,
+  state: NameState | undefined
+) {
+  const allowed = allowedHidden(flags, state)
+  const walk = await LocalWalk.of(flags, {
+    includesHidden: (each) => !flags.share || allowed.includes(each),
+    skipsSpecial: true
+  })
+  const content = await LocalContent.open(path, walk)
+  const totals = await content.totals()
+  if (flags.share && walk.withKeys.size > 0) {
+    throw new UsageError(
+      `${path} is the folder of a server, so sharing it would make its private key public. Choose another folder`
+    )
+  }
+  const [hidden, excluded] = [
+    Array.from(walk.hidden.values(), listedPath),
+    Array.from(walk.excluded.values(), listedPath)
+  ]
+  if (flags.dryRun === true && excluded.length > 0) err(`Left out by patterns: ${printable(shortList(excluded))}\n`)
+  if (hidden.length > 0) {
+    err(`Skipped hidden files: ${printable(shortList(hidden))}\nTo make one public, use --allow-hidden NAME.\n`)
+  }
+  err(walk.warnings())
+  if (totals.files === 0 && !flags.allowShrink) {
+    throw new UsageError(
+      `${path} has no files to publish. Check that it is complete and mounted, or use --allow-shrink`
+    )
+  }
+  return { walk, content, totals }
+}

@@ -1,0 +1,128 @@
+/** Publishes a change to some paths of a name, for `name put`, `name mv` and `name rm --path`. */
+import type { UploadEntries } from '../../../../src/api/client/upload.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { segmentsOf } from '../../../../src/content/adder/tree.ts'
+import { countChanges, type Tree } from '../../../../src/content/versions/changes.ts'
+import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
+import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
+import { printNotes } from '../commands/share/targets.ts'
+import { requireName, sendVersion } from '../lookup/requests.ts'
+import type { Totals } from '../upload/files.ts'
+import { publishOptionsOf, type versionFlags } from './flags.ts'
+import { orShortVersion, type Outcome, reportVersion } from './outcome.ts'
+import { isSite, storedSiteNotes } from './site-checks.ts'
+import { changesOfVersions, treeOf } from './versions.ts'
+
+type Context = CommandContext<typeof versionFlags>
+
+export interface PathEdit {
+  /** Opens the edit. It is called again if the request is repeated. */
+  readonly source: () => NameSource<UploadEntries>
+  readonly options?: PublishOptions
+  readonly uploaded?: Totals
+  /** A sentence to print instead of the counts of changed files. */
+  readonly summary?: string
+}
+
+/** Returns the entries of the folder at a path, or undefined if there is no such folder. */
+export type FolderFinder = (path: string) => ReturnType<Tree['entriesOf']>
+
+/** The maximum number of attempts while other clients change the name. */
+const maxAttempts = 5
+
+/** Normalizes the path of a file or folder inside a name. Throws if it is the top folder. */
+export function innerPath (text: string): string {
+  const path = segmentsOf(text).join('/')
+  if (path !== '') return path
+  throw new UsageError(`the path ${JSON.stringify(text)} names nothing inside the name. Give one such as notes/a.txt`)
+}
+
+/** Returns a function that looks up the folders of a version, and reads each of them only once. */
+export function folderFinder (context: CtlContext, version: NameVersion): FolderFinder {
+  const { root, entriesOf } = treeOf(context, version)
+  const known = new Map<string, ReturnType<FolderFinder>>()
+  const read: FolderFinder = async (path) => {
+    const slash = path.lastIndexOf('/')
+    const cid = path === '' ? root : (await find(path.slice(0, Math.max(0, slash))))?.get(path.slice(slash + 1))
+    return cid && await entriesOf(cid)
+  }
+  const find: FolderFinder = async (path) => {
+    const entries = known.get(path) ?? read(path)
+    known.set(path, entries)
+    return await entries
+  }
+  return find
+}
+
+/**
+ * Returns the path of an entry called `name` that goes to `target`. The entry goes into `target` if that is written as
+ * a folder, or if `find` shows that it is one. Otherwise, `target` is the path itself.
+ */
+export async function destinationOf (target: string, name: string, find?: FolderFinder): Promise<string> {
+  if (target === '') throw new UsageError('the destination is empty. For the top folder, use "/"')
+  const path = segmentsOf(target).join('/')
+  const isFolder = /(?:^|\/)\.?$/.test(target) || await find?.(path) !== undefined
+  return isFolder ? segmentsOf(`${path}/${name}`).join('/') : path
+}
+
+/** Throws if the name has conflicts, whose changes a version that is derived from the current one would discard. */
+export function requireNoConflicts ({ program }: CtlContext, { name, conflicts }: NameState): void {
+  if (conflicts.length === 0) return
+  throw new UsageError(
+    `this would replace the conflicts of ${
+      JSON.stringify(name)
+    }. Choose a version first, with "${program} name log" and "${program} name rollback"`
+  )
+}
+
+/** Prints the result. The version is already published, so a failure to read it is printed instead of thrown. */
+async function report (
+  context: Context,
+  { uploaded, summary }: PathEdit,
+  outcome: Outcome,
+  before: NameState
+): Promise<void> {
+  const { version } = outcome
+  const inspect = async (): Promise<Outcome['changes']> => {
+    if (isSite(version.name)) printNotes(context, await storedSiteNotes(treeOf(context, version)))
+    if (summary === undefined) return await countChanges(changesOfVersions(context, before.current, version))
+    if (context.out.encoding === 'text') context.err(`${printable(summary)}\n`)
+    return undefined
+  }
+  const changes = await inspect().catch((error: unknown) => {
+    context.err(`The new version could not be read: ${printable(errorText(error))}\n`)
+    return undefined
+  })
+  await reportVersion(context, { ...outcome, ...uploaded && { uploaded }, changes }, before)
+}
+
+/**
+ * Publishes the edit that `prepare` derives from the state of a name. If another client changes the name first, the
+ * edit is prepared again for the new state, so that both changes are kept.
+ */
+export async function editName (
+  context: Context,
+  state: NameState,
+  prepare: (state: NameState) => Promise<PathEdit> | PathEdit,
+  attempt = 1
+): Promise<void> {
+  const { name, current } = state
+  requireNoConflicts(context, state)
+  const edit = await prepare(state)
+  const options = { ...publishOptionsOf(context.flags, state), ...edit.options, replaces: [current.cid] }
+  const outcome = await sendVersion(context, name, edit.source, options).catch(orShortVersion(context, name))
+    .catch((error: unknown) => {
+      if (errorCodeOf(error) !== 'heads_changed' || attempt === maxAttempts) throw error
+    })
+  if (outcome !== undefined) return await report(context, edit, outcome, state)
+  const latest = await requireName(context, name)
+  if (current.shared && !latest.current.shared) {
+    throw new UsageError(
+      'the name was made private in the meantime, so nothing was published. Try again without --share'
+    )
+  }
+  context.err('The name was changed in the meantime. Applying the change to the new version.\n')
+  await editName(context, latest, prepare, attempt + 1)
+}

@@ -1,0 +1,142 @@
+/** Tests `name put`, `name mv` and `name rm --path`. */
+import { chmod, mkdir, utimes } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, it, vi } from 'vitest'
+import { resolvePath } from '../../../../../src/content/ipfs/dag/resolve.ts'
+import { added, edit, type Files } from '../../../../src/content/versions/versions.ts'
+import { failure, publisher } from './publisher.ts'
+
+async function editor () {
+  const tools = await publisher()
+  const { state, folder, connector } = tools
+  const content = async (): Promise<string> => (await state())?.current.content ?? ''
+  return {
+    ...tools,
+    content,
+    local: (path: string): string => join(folder, path),
+    cidAt: async (path: string): Promise<string> =>
+      (await resolvePath(`${await content()}/${path}`, async (cid) => await connector.blockGet(cid))).toString(),
+    expectFiles: async (files: Files): Promise<void> =>
+      expect(await content()).toBe((await added(files)).cid.toString())
+  }
+}
+
+it('puts, moves and removes paths, with one version for each command', async () => {
+  const { run, succeed, publish, write, state, local, expectFiles } = await editor()
+  await publish({ 'old/a': 'a' })
+  await write({ 'b': 'b', 'trip/c': 'c', 'trip/deep/d': 'd' })
+  await mkdir(local('empty'))
+  expect(await run('name', 'put', 'docs', local('b'))).toEqual({
+    code: 0,
+    stdout: expect.stringMatching(/^Published docs as version \w+ .*\nUploaded 1 file/) as string,
+    stderr: expect.stringContaining('1 added, 0 changed, 0 removed.') as string
+  })
+  await succeed('name', 'put', 'docs', local('b'), 'old')
+  await succeed('name', 'put', 'docs', local('trip'), '2026/')
+  await succeed('name', 'put', 'docs', local('trip/deep'), 'old')
+  await succeed('name', 'put', 'docs', `${local('trip/deep')}/.`)
+  await succeed('name', 'put', 'docs', local('b'), 'old/a')
+  await succeed('name', 'put', 'docs', local('empty'), '--allow-shrink')
+  const trip = { '2026/trip/c': 'c', '2026/trip/deep/d': 'd' }
+  await expectFiles({ ...trip, 'b': 'b', 'd': 'd', 'empty': null, 'old/a': 'b', 'old/b': 'b', 'old/d': 'd' })
+  expect(await succeed('name', 'put', 'docs', local('b'))).toContain('unchanged')
+
+  expect((await run('name', 'mv', 'docs', 'b', 'empty')).stderr).toContain('Moved b to empty/b.')
+  await succeed('name', 'mv', 'docs', '/old/', 'x/y')
+  await succeed('name', 'mv', 'docs', 'x/y/a', '/')
+  await succeed('name', 'rm', 'docs', '--path', 'x/y', '--path', 'x/y/b', '--path', 'd')
+  await expectFiles({ ...trip, 'a': 'b', 'empty/b': 'b', 'x': null })
+  expect((await state())?.versions).toHaveLength(12)
+})
+
+it('keeps the CIDs of other importers, and the modes and times of folders', async () => {
+  const { succeed, write, folder, local, cidAt, content, peer } = await editor()
+  await write({ 'keep/large': 'x'.repeat(5000), 'edited/a': 'a', 'edited/sub/b': 'b' })
+  await chmod(local('edited'), 0o750)
+  await utimes(local('edited'), 1000.5, 1000.5)
+  const root = await succeed('add', '-r', '-Q', '--chunker', 'size-999', '--preserve-mode', '--preserve-mtime', folder)
+  await succeed('publish', root.trim(), '-n', 'docs')
+  const before = [await cidAt('keep'), await cidAt('edited/sub')]
+  expect(before.join()).toMatch(/^Qm\w+,Qm/)
+  await write({ 'new/edited/c': 'c' })
+  await succeed('name', 'put', 'docs', local('new/edited'))
+  await succeed('name', 'mv', 'docs', 'edited/sub', 'moved')
+  await succeed('name', 'rm', 'docs', '--path', 'edited/a')
+  expect([await cidAt('keep'), await cidAt('moved')]).toEqual(before)
+  expect(await peer.content(`/ipfs/${await content()}/edited`)).toMatchObject({ mode: 0o750, mtime: 1000.5 })
+})
+
+it('changes nothing if a path is missing, empty or taken', async () => {
+  const { run, publish, state, local } = await editor()
+  const { id } = await publish({ 'a': 'a', 'b': 'b', 'large/c': 'x'.repeat(9000) })
+  await mkdir(local('empty'))
+  const before = await state()
+  for (
+    const [message, ...args] of [
+      ...['', '/', '.', './/'].map((path) => ['names nothing inside', 'rm', 'docs', '--yes', '--path', path]),
+      ['names nothing inside', 'rm', 'docs', '--yes', '--path='],
+      ['needs an argument', 'rm', 'docs', '--yes', '--path'],
+      ['does not exist', 'rm', 'docs', '--path', '--yes'],
+      ['must not contain ".."', 'rm', 'docs', '--path', 'large/..'],
+      ['--share requires --path', 'rm', 'docs', '--yes', '--share'],
+      ['either a version or --path', 'rm', 'docs', id, '--path', 'a'],
+      ['more than half', 'rm', 'docs', '--path', 'large'],
+      ['destination exists', 'mv', 'docs', 'a', 'b'],
+      ['into itself', 'mv', 'docs', 'large', 'large'],
+      ['destination is empty', 'mv', 'docs', 'a', ''],
+      ['has no files', 'put', 'docs', local('empty')],
+      ['less than half', 'put', 'docs', local('a'), 'large/c'],
+      ['"a" is not a folder', 'put', 'docs', local('large'), 'a'],
+      ['does not exist', 'put', 'typo', local('a')]
+    ]
+  ) {
+    const { code, stderr } = await run('name', ...args)
+    expect([code > 0, stderr], args.join(' ')).toEqual([true, expect.stringContaining(message ?? '')])
+  }
+  expect(await state()).toEqual(before)
+})
+
+it('applies the rules for shared versions', async () => {
+  const { run, succeed, publish, write, state, local, expectFiles } = await editor()
+  const key = '{"private_key":"x"}'
+  await publish({ 'a': 'a', 'key': key, 'rules': '/*\n  Basic-Auth: a:b\n' }, '--share')
+  await write({ 'new/b': 'b', 'new/.env': 'secret', 'server/identity.json': key, 'server/service.json': '{}' })
+  const before = await state()
+  for (const args of [['put', 'docs', local('a'), 'b'], ['mv', 'docs', 'a', 'b'], ['rm', 'docs', '--path', 'a']]) {
+    expect(await run('name', ...args)).toMatchObject(failure('sharing is never inherited', 2))
+  }
+  const shared = async (...args: string[]) => await run('name', ...args, '--share')
+  expect(await shared('mv', 'docs', 'a', '.git/a')).toMatchObject(failure('it is hidden', 2))
+  expect(await shared('mv', 'docs', 'rules', '_headers')).toMatchObject(failure('_headers', 2))
+  expect(await shared('mv', 'docs', 'key', 'sub/identity.json')).toMatchObject(failure('private key', 2))
+  expect(await shared('put', 'docs', local('new/.env'))).toMatchObject(failure('it is hidden', 2))
+  expect(await shared('put', 'docs', local('server'))).toMatchObject(failure('private key'))
+  expect(await state()).toEqual(before)
+  expect((await shared('put', 'docs', local('new'))).stderr).toContain('Skipped hidden files: .env')
+  await succeed('name', 'rm', 'docs', '--path', 'key', '--path', 'rules', '--share', '--allow-shrink')
+  await succeed('name', 'mv', 'docs', 'a', '.a', '--share', '--allow-hidden', '.a', '--wait')
+  await expectFiles({ '.a': 'a', 'new/b': 'b' })
+
+  await succeed('publish', local('new'), '--site', 'example.com')
+  expect(await shared('mv', 'site:example.com', 'b', '_redirects')).toMatchObject(failure('line 1', 2))
+  expect((await shared('mv', 'site:example.com', 'b', 'c')).stderr).toContain('no index.html')
+})
+
+it('keeps a concurrent change, but never undoes an unshare or discards a conflict', async () => {
+  const { run, succeed, publish, publishConflict, names, expectFiles } = await editor()
+  await publish({ a: 'a' }, '--share')
+  const original = names.publish
+  const race = (first: () => Promise<unknown>): void =>
+    void vi.spyOn(names, 'publish').mockImplementationOnce(async (...args) => {
+      await first()
+      return await original(...args)
+    })
+  race(async () => await original('docs', edit({ 'folder/b': 'b' }), { share: true }))
+  await succeed('name', 'mv', 'docs', 'a', 'folder', '--share')
+  await expectFiles({ 'folder/a': 'a', 'folder/b': 'b' })
+  race(async () => await names.unshare('docs').then(async () => await original('docs', edit({ c: 'c' }))))
+  expect(await run('name', 'mv', 'docs', 'folder', 'x', '--share')).toMatchObject(failure('made private'))
+  await succeed('name', 'rm', 'docs', '--yes')
+  await publishConflict()
+  expect(await run('name', 'mv', 'docs', 'a', 'b')).toMatchObject(failure('conflicts'))
+})
