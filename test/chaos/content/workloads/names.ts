@@ -1,4 +1,4 @@
-/** Publishes, edits, removes and restores the versions of one name, and checks what retention removes. */
+/** Publishes, removes and restores the versions of one name, edits its paths, and checks what retention removes. */
 import { CID } from 'multiformats/cid'
 import type { Peer } from '../../../../src/cluster/peer.ts'
 import { headsOf, replaces, stateOf } from '../../../../src/content/versions/history.ts'
@@ -7,7 +7,16 @@ import { encodeRecord, versionBlocks, versionOf } from '../../../../src/content/
 import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
 import { collect } from '../../../contract/values.ts'
-import { added, edit, type Files, folder } from '../../../src/content/versions/versions.ts'
+import {
+  added,
+  edit,
+  type Files,
+  folder,
+  move,
+  moved,
+  withFolders,
+  without
+} from '../../../src/content/versions/versions.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import { type EmbeddedIpfs, gracePeriod } from '../embedded-ipfs.ts'
 import type { Oracle, Violate } from '../oracles/oracle.ts'
@@ -17,7 +26,7 @@ import type { SimFile } from './files.ts'
 
 const name = 'folder'
 const keep = 2
-/** All versions share these files, and the folders above them. */
+/** All uploads have these files, and the folders above them. */
 const shared = { index: 'same', 'lib/one': 'first', 'lib/deep/two': 'second' }
 
 export function namesOf ({ names }: Pick<Peer, 'names'>): Names {
@@ -36,6 +45,19 @@ export async function versionFile (version: NameVersion, files: Files): Promise<
     blocks: blocks.map(({ cid }) => blockKey(cid)),
     size: blocks.reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
+}
+
+/**
+ * Returns an edit of `before`, and the files that it must produce. `pick` selects the path to move or remove. Every
+ * folder in `before` and in the result has an entry of its own, because it stays when its last file leaves.
+ */
+function editOf (style: string, before: Files, change: Files, pick: number, request: string): [Files, NameSource] {
+  const paths = Object.keys(before).sort()
+  const path = paths[Math.floor(pick * paths.length)]
+  if (style === 'put' || path === undefined) return [withFolders({ ...before, ...change }), edit(change)]
+  if (style === 'remove') return [without(before, path), edit({}, path)]
+  const to = `moved-${request}/${path}`
+  return [withFolders(moved(before, path, to)), move(path, to)]
 }
 
 export class NameActions {
@@ -64,7 +86,7 @@ export class NameActions {
     const { dice, clock } = this.#cluster
     const [request, style, pick] = [
       `${++this.#requests}`,
-      dice.of(['upload', 'edit', 'edit', 'rollback']),
+      dice.of(['upload', 'put', 'put', 'move', 'move', 'remove', 'rollback']),
       dice.number()
     ]
     const change = { [`docs/${dice.below(3)}`]: `text ${request}` }
@@ -76,10 +98,10 @@ export class NameActions {
       const isUpload = base === undefined || style === 'upload'
       const before = this.#contents.get(base?.content ?? '')
       const [files, source]: [Files, NameSource] = isUpload
-        ? [{ ...shared, ...change }, folder({ ...shared, ...change })]
-        : style === 'edit'
-        ? [{ ...before, ...change }, edit(change)]
-        : [{ ...before }, { kind: 'path', path: base.content }]
+        ? [withFolders({ ...shared, ...change }), folder({ ...shared, ...change })]
+        : style === 'rollback'
+        ? [{ ...before }, { kind: 'path', path: base.content }]
+        : editOf(style, { ...before }, change, pick, request)
       const content = (await added(files)).cid.toString()
       this.#contents.set(content, files)
       const { version, changed } = await names.publish(name, source, {

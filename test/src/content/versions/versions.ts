@@ -46,6 +46,27 @@ export const folder = (files: Files) => ({ kind: 'folder', entries: entriesOf(fi
 export const edit = (files: Files, ...remove: readonly string[]) =>
   ({ kind: 'edit', entries: entriesOf(files), remove }) satisfies NameSource
 
+export const move = (from: string, to: string) =>
+  ({ kind: 'edit', entries: [], move: [{ from, to }] }) satisfies NameSource
+
+export const isWithin = (path: string, top: string): boolean => `${path}/`.startsWith(`${top}/`)
+
+/** Adds an entry for each folder that has none. */
+export const withFolders = (files: Files): Files => ({
+  ...Object.fromEntries(
+    Object.keys(files).flatMap((path) => Array.from(path.matchAll(/\//g), ({ index }) => [path.slice(0, index), null]))
+  ),
+  ...files
+})
+
+export const without = (files: Files, top: string): Files =>
+  Object.fromEntries(Object.entries(files).filter(([path]) => !isWithin(path, top)))
+
+export const moved = (files: Files, from: string, to: string): Files =>
+  Object.fromEntries(
+    Object.entries(files).map(([path, text]) => [isWithin(path, from) ? to + path.slice(from.length) : path, text])
+  )
+
 /** Imports a folder as `add --cid-version 1` does. */
 export async function added (files: Files): Promise<{ readonly cid: CID, readonly blocks: readonly Block[] }> {
   const blocks: Block[] = []

@@ -6,7 +6,7 @@ import { importFolder } from '../../../../src/features/publishing/import-content
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
 import { RandomSource } from '../../../chaos/simulation/scenario.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
-import { added, entriesOf, type Files } from '../../content/versions/versions.ts'
+import { added, entriesOf, type Files, isWithin, moved } from '../../content/versions/versions.ts'
 
 async function stored (files: Files) {
   const { cid, blocks } = await added(files)
@@ -47,6 +47,27 @@ it('gives the same CID as adding the resulting folder', async () => {
   }
 })
 
+it('moves as a model does, and refuses to overwrite or to move a folder into itself', async () => {
+  const outcomes = new Set<boolean>()
+  for (let seed = 1; seed <= 100; seed++) {
+    const dice = new RandomSource(seed)
+    let files = randomFiles(dice)
+    const folder = new FolderEdit(await stored(files))
+    for (let step = 0; step < 3; step++) {
+      const from = dice.of([...Object.keys(files), 'missing'])
+      const parent = dice.of(['', ...Object.keys(files).flatMap((path) => files[path] === null ? `${path}/` : [])])
+      const to = parent + dice.of(['a', 'ü', 'new', '0.txt'])
+      const isValid = from in files && !(to in files) && !isWithin(to, from)
+      outcomes.add(isValid)
+      expect(await folder.move(from, to).then(() => true, () => false), `seed ${seed}`).toBe(isValid)
+      if (isValid) files = moved(files, from, to)
+    }
+    const { cid } = await importFolder(folder, each([]), () => undefined, {})
+    expect(cid.toString(), `seed ${seed}`).toBe(await cidOf(files))
+  }
+  expect(outcomes.size).toBe(2)
+})
+
 /** One more entry turns this directory into a sharded one. */
 const full = Object.fromEntries(Array.from({ length: 1024 }, (_, index) => [`${index}`.padEnd(220, '-'), '']))
 
@@ -55,6 +76,18 @@ it('shards a directory that grows, and flattens it again', async () => {
   expect(grown).toBe(await cidOf({ ...full, more: '' }))
   expect(written).toBeGreaterThan(100)
   expect(await edited({ ...full, more: '' }, {}, ['more'])).toEqual([await cidOf(full), 1])
+})
+
+it('moves a sharded directory without building it again, and moves an entry out of one', async () => {
+  const before = Object.fromEntries(Object.keys({ ...full, a: '', b: '' }).map((name) => [`large/${name}`, '']))
+  const base = await stored(before)
+  for (const [from, isRebuilt] of [['large', false], ['large/a', true]] as const) {
+    const folder = new FolderEdit(base)
+    await folder.move(from, 'moved')
+    let written = 0
+    const { cid } = await importFolder(folder, each([]), () => void written++, {})
+    expect([cid.toString(), written > 1]).toEqual([await cidOf(moved(before, from, 'moved')), isRebuilt])
+  }
 })
 
 it('finds a dotfile in a sharded directory', async () => {

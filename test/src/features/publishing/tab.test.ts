@@ -10,8 +10,10 @@ import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import type { Names } from '../../../../src/content/versions/names.ts'
 import { publishParts } from '../../../../src/features/publishing/publish-encoder.ts'
 import { tabNames } from '../../../../web/features/publishing/tab-names.ts'
+import { each } from '../../../contract/ipfs-connector.ts'
 import { collect, testPeer } from '../../../contract/values.ts'
 import type { Member, MemberOptions } from '../../cluster/test-cluster.ts'
+import { added } from '../../content/versions/versions.ts'
 import { EditingCluster } from '../editing/editing-cluster.ts'
 
 const withoutNames = { components: { pinEditor: undefined } }
@@ -67,6 +69,31 @@ it('publishes every form of content through the server with the lowest ID', asyn
   await expect(names.publish('folder', undefined as never)).rejects.toThrow('the content must be')
   await expect(run(names.remove('none'))).rejects.toMatchObject({ code: 404, errorCode: 'name_not_found' })
   await expect(run(names.publish('folder', large, { replaces: [] }))).rejects.toMatchObject({ heads: [version] })
+})
+
+it('removes, moves and adds in one edit, and checks the new paths of a shared version', async () => {
+  const { names, run } = await setUp()
+  const file = (path: string, text: string) => ({ kind: 'file', path, content: new Blob([text]) } as const)
+  await run(names.publish('n', { kind: 'folder', entries: [file('caf\udce9', 'new'), file('sub/b', 'old')] }))
+  const move = [{ from: 'caf\udce9', to: 'sub/b' }]
+  await expect(run(names.publish('n', { kind: 'edit', move }))).rejects.toMatchObject({ errorCode: 'edit_refused' })
+  const { version } = await run(
+    names.publish('n', { kind: 'edit', remove: ['sub/b'], move, entries: [file('c', 'c')] })
+  )
+  expect(version.content).toBe((await added({ 'sub/b': 'new', 'c': 'c' })).cid.toString())
+  const hiding = { kind: 'edit', remove: ['sub/b'], move: [{ from: 'sub', to: '.empty' }] } as const
+  await expect(run(names.publish('n', hiding, { share: true }))).rejects.toMatchObject({ errorCode: 'hidden_file' })
+})
+
+it('asks for an upgrade if the server refuses a move as 0.5.0 does', async () => {
+  const { names, transport, servers: [server], run } = await setUp()
+  const edit = { kind: 'edit', move: [{ from: 'a', to: 'b' }] } as const
+  vi.spyOn(namesOf(server), 'publish').mockRejectedValue(new Error('move: unknown field. Use kind, path, remove'))
+  await expect(run(names.publish('n', edit))).rejects.toThrow('cannot move paths. Upgrade it')
+  const body = each([new TextEncoder().encode('{"code":400,"message":"upload: must be one of folder, file, edit"}')])
+  transport.mockResolvedValueOnce({ status: 400, header: () => null, body })
+  await expect(run(names.publish('n', edit))).rejects.toThrow('cannot move paths. Upgrade it')
+  expect(JSON.stringify(transport.mock.lastCall)).toContain('upload=move')
 })
 
 it('publishes nothing if the upload ends early', async () => {
