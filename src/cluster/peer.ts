@@ -310,10 +310,8 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     return await readContent(path, async (cid, abort) => await this.block(cid, { ...reading, ...abort }), options)
   }
 
-  async block (
-    cid: CID,
-    { signal, onBytes, failsOffline, isServed, root = cid }: Omit<ResolveOptions, 'external'> = {}
-  ): Promise<Uint8Array> {
+  async block (cid: CID, options: Omit<ResolveOptions, 'external'> = {}): Promise<Uint8Array> {
+    const { signal, onBytes, failsOffline, isServed, root = cid } = options
     const { connector, isExternal } = this.context
     if (isExternal === undefined) {
       return await connector.blockGet(cid, { signal, onBytes, failsOffline, isServed, root })

@@ -41,14 +41,14 @@ interface Stream {
 const idleTimeout = 70_000
 
 export class SharedEvents {
-  readonly #client: Pick<JsonClient, 'eventStream'>
+  readonly #client: JsonClient
   readonly #clock: Clock
   readonly #subscriptions = new Set<Subscription>()
   #current: Stream | undefined
   /** The stream that is being opened, which then replaces the current one. */
   #next: Stream | undefined
 
-  constructor (client: Pick<JsonClient, 'eventStream'>, clock = systemClock) {
+  constructor (client: JsonClient, clock = systemClock) {
     this.#client = client
     this.#clock = clock
   }

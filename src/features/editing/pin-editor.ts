@@ -34,61 +34,61 @@ export interface PinEditorOptions extends RemovalLogOptions {
 }
 
 /** Returns the `pinEditor` component of a peer. */
-export const pinEditor =
-  ({ keepsVersion, onErased, ...options }: PinEditorOptions = {}): PinEditorFactory => (given) => {
-    const peer = { ...given, ...given.guards }
-    const { clock, connector, upload } = peer
-    const removals = new RemovalLog(peer, options)
-    const components = { ...peer, removals }
-    const journal = unpinJournal(components)
-    const pruner = new VersionPruner(peer, keepsVersion)
-    const quotas = new UploadQuotas(peer)
-    const names = upload && nameService({ ...peer, upload }, quotas)
-    const placement = new ImportPlacement(peer)
-    const tasks = new TaskGroup(peer, 'warn')
+export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactory => (given) => {
+  const { keepsVersion, onErased, ...options } = editorOptions
+  const peer = { ...given, ...given.guards }
+  const { clock, connector, upload } = peer
+  const removals = new RemovalLog(peer, options)
+  const components = { ...peer, removals }
+  const journal = unpinJournal(components)
+  const pruner = new VersionPruner(peer, keepsVersion)
+  const quotas = new UploadQuotas(peer)
+  const names = upload && nameService({ ...peer, upload }, quotas)
+  const placement = new ImportPlacement(peer)
+  const tasks = new TaskGroup(peer, 'warn')
 
-    return {
-      start: async () => {
-        tasks.repeat('expiring the records of removed pins', expiryInterval, async () => {
-          // Subtract this clock's lead over the other peers, so that records do not expire early.
-          const ahead = clockLead(peer)
-          if (ahead !== undefined) await removals.expire(clock.now() - ahead)
-        })
-        tasks.repeat(
-          'expiring the daily counts of uploads',
-          expiryInterval,
-          async (abort) => await quotas.expire(abort)
-        )
-        const { scan } = timingFor(peer.options.replicationGracePeriod)
-        tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
-        await journal.start()
-      },
-      stop: async () => {
-        await Promise.all([tasks.stop(), journal.stop()])
-        await removals.flush()
-      },
-      unpinned: (pin) => {
-        pruner.unpinned(pin.cid)
-        removals.add(pin)
-      },
-      retentionProblem: () => pruner.problem(),
-      hasContent: async (roots, abort) => await localContent(peer, roots, abort),
-      handlers: {
-        ...names && nameHandlers(peer, names),
-        'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
-        'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
-        'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
-      },
-      backup: upload && {
-        block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
-        pinImport: async (request, abort) => await importPin({ ...peer, upload, placement }, request, abort)
-      },
-      names,
-      recovery: recovery(components),
-      pinErase: (cids, abort) => erasePins(components, cids, abort),
-      orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
-      pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
-      removedPins: (selection) => removedPins(components, selection),
-      pinRestore: (pins, restoreOptions) => restorePins(components, pins, restoreOptions)
-    }
+  return {
+    start: async () => {
+      tasks.repeat('expiring the records of removed pins', expiryInterval, async () => {
+        // Subtract this clock's lead over the other peers, so that records do not expire early.
+        const ahead = clockLead(peer)
+        if (ahead !== undefined) await removals.expire(clock.now() - ahead)
+      })
+      tasks.repeat(
+        'expiring the daily counts of uploads',
+        expiryInterval,
+        async (abort) => await quotas.expire(abort)
+      )
+      const { scan } = timingFor(peer.options.replicationGracePeriod)
+      tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
+      await journal.start()
+    },
+    stop: async () => {
+      await Promise.all([tasks.stop(), journal.stop()])
+      await removals.flush()
+    },
+    unpinned: (pin) => {
+      pruner.unpinned(pin.cid)
+      removals.add(pin)
+    },
+    retentionProblem: () => pruner.problem(),
+    hasContent: async (roots, abort) => await localContent(peer, roots, abort),
+    handlers: {
+      ...names && nameHandlers(peer, names),
+      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
+      'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
+      'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
+    },
+    backup: upload && {
+      block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
+      pinImport: async (request, abort) => await importPin({ ...peer, upload, placement }, request, abort)
+    },
+    names,
+    recovery: recovery(components),
+    pinErase: (cids, abort) => erasePins(components, cids, abort),
+    orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
+    pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
+    removedPins: (selection) => removedPins(components, selection),
+    pinRestore: (pins, restoreOptions) => restorePins(components, pins, restoreOptions)
   }
+}

@@ -424,8 +424,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     })
   }
 
-  async blockGetLocal (cid: CID, { root, isServed }: ResolveOptions = {}): Promise<Uint8Array | undefined> {
-    return await this.#read(cid, { root, isServed })
+  async blockGetLocal (cid: CID, options: ResolveOptions = {}): Promise<Uint8Array | undefined> {
+    return await this.#read(cid, options)
   }
 
   /**
