@@ -97,6 +97,9 @@ it('publishes and reads on the command line', async () => {
   expect(await succeed('cat', `${name}@${first}/${file}`, `${name}/${file}`, `${name}2`)).toBe('onetwotwo')
   await succeed('get', name, '-o', join(saved, 'site'))
   expect(await readFile(join(saved, 'site', file), 'utf8')).toBe('two')
+  expect(await run('get', '--update', `${name}@${first}`, '-o', join(saved, 'site')))
+    .toMatchObject({ code: 0, stdout: `replaced ${file}\n` })
+  expect((await run('name', 'log', `${name}/${file}`)).stdout).toMatch(/changed\n.*added\n$/)
   expect(await succeed('name', 'ls')).toContain(name)
 
   const { version } = await admin.names.publish('users/ben/a', 'private')

@@ -2,6 +2,7 @@
 import { type ContentOptions, nodeOf, type RemoteNode } from '../../../src/api/client/content.ts'
 import { escapedPath, type JsonClient } from '../../../src/api/client/json-client.ts'
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
+import { abortWith } from '../../../src/base/async/signals.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
@@ -11,6 +12,28 @@ export interface ContentSource {
   readonly node: (path: string, options: ContentOptions) => Promise<RemoteNode & { readonly cid: string }>
   /** Returns a CAR file with all blocks below a content path. */
   readonly car: (path: string, options: ContentOptions) => Promise<AsyncIterable<Uint8Array>>
+}
+
+/** Calls `read` with a signal that aborts when it ends, so that an unread response does not keep its connection. */
+export async function whileReading<T> (signal: AbortSignal, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const ended = new AbortController()
+  const unlink = abortWith(ended, signal)
+  try {
+    return await read(ended.signal)
+  } finally {
+    unlink()
+    ended.abort()
+  }
+}
+
+/** Returns the kind, CID and size of some content, and cancels the transfer of the rest. */
+export async function peek (
+  source: ContentSource,
+  path: string,
+  { signal, timeout }: ContentOptions & { readonly signal: AbortSignal }
+): Promise<{ readonly kind: RemoteNode['kind'], readonly cid: string, readonly size: bigint | undefined }> {
+  const node = await whileReading(signal, async (reading) => await source.node(path, { signal: reading, timeout }))
+  return { kind: node.kind, cid: node.cid, size: node.kind === 'file' ? node.size : undefined }
 }
 
 /** One snapshot of a backup. */

@@ -5,9 +5,10 @@ import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { safeFileName } from '../../../../src/content/ipfs/dag/portable-names.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
-import { command, isForPerson, text, UsageError } from '../command.ts'
+import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
-import { type Deviation, download } from '../download/download.ts'
+import { download } from '../download/download.ts'
+import type { Deviation } from '../download/entry.ts'
 import { createNew } from '../download/new-file.ts'
 import { requireExact } from '../download/report.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
@@ -29,6 +30,10 @@ const newNameOf = ({ path, pin }: Target, extension = ''): string =>
   safeFileName(
     (pin !== undefined && pin.name !== '' && path === storedPath(pin) ? pin.name : nameOf(path)) + extension
   )
+
+/** Identifies a target across the versions of its name. */
+const originOf = ({ path, pin }: Target): string =>
+  pin === undefined ? path : `${pin.name || pin.cid}/${path.slice(storedPath(pin).length)}`
 
 /**
  * Returns the path to export as a CAR file. For a version, the path starts at the CID of the content, so that the CAR
@@ -53,6 +58,9 @@ const getFlags = {
     'o'
   ),
   format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
+  update: toggle('update an existing copy or continue a download, fetching only the files that differ'),
+  overwrite: toggle('with --update, also replace local files that match no stored version'),
+  dryRun: toggle('with --update, list what would change, and change nothing'),
   identity,
   searchTimeout,
   ...backupFlags
@@ -66,7 +74,10 @@ export const get = command({
 A file appears only once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
 restored. An entry that the file system cannot create is renamed or skipped. The command then lists it, and exits with 1.
 
-With a NAME or with --format car, an existing file or directory is never changed.
+With a NAME or with --format car, an existing file or directory is never changed, unless you add --update.
+
+With --update, -o names the folder to update. Missing files are added, and a file that differs is replaced if a stored version has its content.
+Any other file that differs is kept and listed, and the exit code is 1. No local file is deleted, and no symbolic link is followed.
 
 With --backup, \`ls\` lists the files of a backup, and \`name log\` all versions of a name with their dates. For a file that was
 removed before the last backup, add --snapshot.`,
@@ -74,6 +85,7 @@ removed before the last backup, add --snapshot.`,
     ['get photos', 'save a directory as ./photos'],
     ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],
     ['get photos@k3x7qa -o old', 'save an earlier version as ./old'],
+    ['get --update photos -o ~/Pictures', 'bring that folder up to date, or continue its download'],
     ['get --backup /mnt/usb/cluster photos@k3x7qa/cat.jpg', 'save one file of a version from a backup'],
     ['get QmZ5Ya… -o restored', 'save a CID as ./restored'],
     ['get --identity key.txt taxes.pdf', 'decrypt what was added with --encrypt-to'],
@@ -86,10 +98,23 @@ removed before the last backup, add --snapshot.`,
     if (flags.format === 'car' && flags.identity.length > 0) {
       throw new UsageError('--identity cannot be combined with --format car, which saves the blocks as they are stored')
     }
+    if (!flags.update && (flags.overwrite || flags.dryRun)) {
+      throw new UsageError(`${flags.overwrite ? '--overwrite' : '--dry-run'} needs --update`)
+    }
+    if (flags.update && (flags.format === 'car' || flags.output === '-')) {
+      throw new UsageError('--update changes files and folders, so it cannot be combined with --format car or -o -')
+    }
     const decrypt = await decryptionOf(flags)
     const [target] = await resolveReadable(context, args)
     if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
+    if (flags.update) {
+      const { updateInPlace } = await import('../download/update.ts')
+      // `get CID/path` keeps the last segment as it is, wherever the system allows that.
+      const name = target.pin === undefined && process.platform !== 'win32' ? nameOf(target.path) : newNameOf(target)
+      return await updateInPlace(context, { ...flags, target, name, origin: originOf(target), timeout, decrypt })
+        .catch((error: unknown) => explainMissing(error, target, args[0]))
+    }
     const source = sourceOf(context, target.reader)
     const openCar = async () => await source.car(carPath(target), { signal, timeout })
     if (wanted === '-') {
@@ -107,7 +132,7 @@ removed before the last backup, add --snapshot.`,
       const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name })
       return found.map((each) => 'path' in each ? { ...each, path: join(path, relative(to, each.path)) } : each)
     }
-    const deviations = await (isNew ? createNew(path, save, err) : save(path))
+    const deviations = await (isNew ? createNew(path, save, err, isCar ? '' : originOf(target)) : save(path))
       .catch((error: unknown) => explainMissing(error, target, args[0]))
     if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
     requireExact(deviations, err)

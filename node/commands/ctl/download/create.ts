@@ -1,13 +1,12 @@
 /** Creates one file, symlink or folder of a download at a given path. */
-import { randomBytes } from 'node:crypto'
 import { lstatSync, renameSync } from 'node:fs'
 import { chmod, lstat, lutimes, mkdir, readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../../system/files.ts'
 import { retryWhileInUse } from '../../../system/rename.ts'
 import { haveSameContent, linkTargetOf, onDisk } from '../upload/files.ts'
+import { partialPathIn } from './partial.ts'
 
 /** A path at which an entry may be created. */
 export interface Slot {
@@ -22,9 +21,6 @@ export interface Slot {
 }
 
 const nameTaken = (): Error => Object.assign(new Error('the name is taken'), { code: 'EEXIST' })
-
-/** Returns a temporary name in a folder. An entry gets its final name only when it is complete. */
-export const partialPathIn = (folder: string): string => join(folder, `.${randomBytes(6).toString('hex')}.partial`)
 
 /**
  * Returns true if the file system silently removes a final dot from names, as FAT and exFAT do on Linux. An error

@@ -10,30 +10,21 @@ import { isWindowsFolderMode } from '../../../../src/content/ipfs/dag/folder-mod
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
-import type { ContentSource } from '../content-source.ts'
+import { type ContentSource, whileReading } from '../content-source.ts'
 import type { Decrypt } from '../encryption.ts'
 import { onDisk, reasonOf } from '../upload/files.ts'
-import { makeFolder, moveTo, namesIn, partialPathIn, restoreMetadata, type Slot } from './create.ts'
-import { type EntryName, failureText, LocalFolder, type Placed } from './local-folder.ts'
+import { makeFolder, moveTo, namesIn, restoreMetadata, type Slot } from './create.ts'
+import type { Deviation, Entry } from './entry.ts'
+import { localEntryAt } from './local-entry.ts'
+import { failureText, LocalFolder, type Placed } from './local-folder.ts'
+import { partialPathIn } from './partial.ts'
+import type { Updater } from './updater.ts'
 
 const concurrentFiles = 8
 /** The errors that end a download, because the remaining entries would fail too. */
 const diskFailures: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'])
 /** The errors while writing a file that concern only that file. FAT32 reports EFBIG at 4 GiB. */
 const fileFailures: ReadonlySet<string | undefined> = new Set(['ENAMETOOLONG', 'EFBIG'])
-
-/** An entry that was not saved as it is stored. */
-export type Deviation =
-  & {
-    /** The stored path below the root. For the root, it is its name, or empty. */
-    readonly entry: string,
-    readonly reason: string
-  }
-  & (
-    | { readonly kind: 'renamed', readonly path: string }
-    | { readonly kind: 'skipped', readonly source: string }
-    | { readonly kind: 'metadata' }
-  )
 
 export interface DownloadOptions extends ContentOptions {
   readonly signal: AbortSignal
@@ -42,19 +33,10 @@ export interface DownloadOptions extends ContentOptions {
   readonly byPath?: boolean
   /** The stored name of the root. If it is given, the root is saved in the folder at `path`, like any other entry. */
   readonly name?: string | undefined
+  /** Updates the entries that exist at `path`, and writes durably. It cannot be combined with `name`. */
+  readonly updater?: Updater | undefined
   /** @default process.platform */
   readonly platform?: NodeJS.Platform
-}
-
-/** An entry to download. */
-interface Entry extends EntryName {
-  /** The CID or path of the content. */
-  readonly source: string
-  /** The stored path below the root, which is empty for the root. */
-  readonly relative: string
-  readonly folder: Pick<LocalFolder, 'path' | 'place'>
-  /** True below a folder whose mode shows that the stored modes are not real. */
-  readonly hasWindowsModes: boolean
 }
 
 type NodeOf<Kind> = Extract<RemoteNode, { readonly kind: Kind }>
@@ -79,32 +61,47 @@ class Download {
 
   async run (source: string, path: string): Promise<readonly Deviation[]> {
     const { signal } = this.#failed
-    const { name, timeout } = this.#options
+    const { name, timeout, updater } = this.#options
     // The caller's timeout applies only to the request for the root. Requests for the entries below the root are limited
     // only by the peer's own timeout.
-    const root = await this.#from.node(source, { signal, timeout })
+    const unread = new AbortController()
+    abortWith(unread, signal)
+    const root = await this.#from.node(source, { signal: unread.signal, timeout })
     const folder = await this.#folderOfRoot(root, path)
-    const entry = { name: name ?? '', repetition: 0, source, relative: '', folder, hasWindowsModes: false }
-    await forEachConcurrently(this.#filesOf(root, entry), concurrentFiles, async (file) => {
+    const entry = {
+      name: name ?? '',
+      repetition: 0,
+      cid: root.cid,
+      source,
+      relative: '',
+      folder,
+      hasWindowsModes: false
+    }
+    // An update compares a single file first, and requests it again if it differs.
+    const isCompared = updater !== undefined && root.kind !== 'directory'
+    if (isCompared) unread.abort()
+    await forEachConcurrently(isCompared ? [entry] : this.#filesOf(root, entry), concurrentFiles, async (file) => {
       await this.#fetch(file).catch((error: unknown) => this.#failed.abort(error))
     })
     signal.throwIfAborted()
     // Create symlinks last, so that nothing is written through them.
     for (const [each, link] of this.#links) await this.#writeLink(link, each)
+    await updater?.sync()
     // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
     // children before parents, because a parent's mode may deny access to them.
     for (const [each, at, metadata] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
-      await this.#restore(each, at, metadata)
+      if (updater?.needsMetadata(at, metadata) !== false) await this.#restore(each, at, metadata, at)
     }
-    return this.#deviations
+    return [...this.#deviations, ...updater?.deviations ?? []]
   }
 
   /** Returns the folder that holds the root. A path that the user has chosen is used as it is. */
   async #folderOfRoot (root: RemoteNode, path: string): Promise<Entry['folder']> {
-    const { name } = this.#options
-    const slot: Slot = { path, existing: 'replace' }
+    const { name, updater } = this.#options
+    const slot: Slot = { path, existing: updater === undefined ? 'replace' : 'reuse' }
     if (name === undefined) {
-      return { path: dirname(path), place: async (_, create) => ({ slot, result: await create(slot) }) }
+      const find = () => localEntryAt(path)
+      return { path: dirname(path), find, place: async (_, create) => ({ slot, result: await create(slot) }) }
     }
     const own = `${path}/${name}`
     if (root.kind !== 'directory' && await lstat(own).then((found) => found.isDirectory(), () => false)) {
@@ -127,23 +124,31 @@ class Download {
     }
   }
 
-  async #open ({ source }: Entry): Promise<RemoteNode> {
-    return await this.#from.node(source, { signal: this.#failed.signal, timeout: 0 })
+  async #open ({ source }: Entry, signal = this.#failed.signal): Promise<RemoteNode> {
+    return await this.#from.node(source, { signal, timeout: 0 })
   }
 
   /**
    * Downloads one entry. An entry that is listed as a file may be a subdirectory that the peer could not read in time.
    * In that case, this method downloads its children too.
    */
-  async #fetch (entry: Entry): Promise<void> {
-    for await (const child of this.#write(await this.#open(entry), entry)) await this.#fetch(child)
+  async #fetch (listed: Entry): Promise<void> {
+    this.#failed.signal.throwIfAborted()
+    const { updater } = this.#options
+    const entry = updater === undefined ? listed : await updater.compare(listed)
+    if (entry === undefined) return
+    await whileReading(this.#failed.signal, async (signal) => {
+      for await (const child of this.#write(await this.#open(entry, signal), entry)) await this.#fetch(child)
+    })
   }
 
   /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
   async *#write (node: RemoteNode, entry: Entry): AsyncGenerator<Entry> {
+    const { updater } = this.#options
     if (node.kind === 'symlink') this.#links.push([entry, node])
-    else if (node.kind === 'file') await this.#writeFile(node, entry)
-    else yield* this.#writeFolder(node, entry)
+    else if (node.kind === 'directory') yield* this.#writeFolder(node, entry)
+    else if (updater === undefined) await this.#writeFile(node, entry)
+    else await updater.attempt(entry, async () => await this.#writeFile(node, entry))
   }
 
   async *#writeFolder (node: NodeOf<'directory'>, entry: Entry): AsyncGenerator<Entry> {
@@ -156,9 +161,10 @@ class Download {
     await listing.catch(() => {})
     const hasWindowsModes = isWindowsFolderMode(node.mode)
     const metadata = { mode: hasWindowsModes ? undefined : node.mode, mtime: node.mtime }
-    const placed = await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
-    if (placed === undefined) return
     const names = listed.map(({ name }) => name)
+    const create = async () => await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
+    const placed = await (this.#options.updater?.openFolder(entry, { metadata, names }, create) ?? create())
+    if (placed === undefined) return
     const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
     const repetitions = new Map<string, number>()
     for (const { name, cid, type } of listed) {
@@ -167,7 +173,7 @@ class Download {
       repetitions.set(name, repetition + 1)
       const source = this.#options.byPath === true ? `${entry.source}/${name}` : cid
       const relative = entry.relative === '' ? name : `${entry.relative}/${name}`
-      const child = { name, repetition, source, relative, folder, hasWindowsModes }
+      const child = { name, repetition, cid, source, relative, folder, hasWindowsModes }
       if (type === 'directory') yield* this.#write(await this.#open(child), child)
       else yield child
     }
@@ -177,14 +183,18 @@ class Download {
 
   async #writeFile (node: NodeOf<'file'>, entry: Entry): Promise<void> {
     const content = this.#options.decrypt?.(node.content, entry.relative || 'the file') ?? node.content
-    const { signal } = this.#failed
+    const [{ signal }, { updater }] = [this.#failed, this.#options]
+    // If no mode is stored, a replaced file keeps its own.
+    const localMode = entry.replaces?.stats.isFile() === true ? Number(entry.replaces.stats.mode) : undefined
+    const mode = (entry.hasWindowsModes ? undefined : node.mode) ?? localMode
     try {
       // The umask limits the mode of a new file, so a mode from Windows only decides whether the file is read-only.
+      const options = { flags: 'wx', mode: (mode ?? node.mode ?? 0o666) & 0o777, flush: updater !== undefined }
       await this.#writeAtomically(
         entry,
-        { mode: entry.hasWindowsModes ? undefined : node.mode, mtime: node.mtime },
+        { mode, mtime: node.mtime },
         async (partial) =>
-          await pipeline(content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
+          await pipeline(updater?.counted(content) ?? content, createWriteStream(partial, options), { signal })
       )
     } catch (error) {
       if (!fileFailures.has(codeOf(error))) throw error
@@ -212,10 +222,14 @@ class Download {
     make: (partial: string | Buffer) => Promise<void>
   ): Promise<void> {
     const partial = partialPathIn(entry.folder.path)
+    const { updater } = this.#options
+    const add = async (): Promise<boolean> =>
+      await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform)) !== undefined
+    updater?.requireRealFolder(entry.folder.path)
     try {
       await make(onDisk(partial))
-      await this.#restore(shown(entry), partial, metadata)
-      await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform))
+      await this.#restore(shown(entry), partial, metadata, entry.folder.path)
+      await (updater?.commit(entry, partial, add) ?? add())
     } finally {
       await rm(onDisk(partial), { force: true })
     }
@@ -240,10 +254,15 @@ class Download {
     this.#deviations.push({ kind: 'skipped', entry: entry.relative, source: entry.source, reason })
   }
 
-  async #restore (entry: string, path: string, metadata: FileMetadata): Promise<void> {
-    await restoreMetadata(path, metadata).catch((error: unknown) => {
+  /** Applies the mode and mtime to `path`, which is `folder` or an entry of it. */
+  async #restore (entry: string, path: string, metadata: FileMetadata, folder: string): Promise<void> {
+    if ((metadata.mode ?? metadata.mtime) === undefined) return
+    try {
+      this.#options.updater?.requireRealFolder(folder)
+      await restoreMetadata(path, metadata)
+    } catch (error) {
       this.#deviations.push({ kind: 'metadata', entry, reason: reasonOf(error) })
-    })
+    }
   }
 }
 

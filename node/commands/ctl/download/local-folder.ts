@@ -1,9 +1,10 @@
 /** Chooses the names under which the entries of a stored folder are saved. */
 import { join } from 'node:path'
-import { FolderNames, isWindowsName } from '../../../../src/content/ipfs/dag/portable-names.ts'
+import { FolderNames, isWindowsName, maxSubstituteBytes } from '../../../../src/content/ipfs/dag/portable-names.ts'
 import { codeOf } from '../../../system/files.ts'
 import { reasonOf } from '../upload/files.ts'
 import { dropsFinalDot, type Slot } from './create.ts'
+import { type LocalEntry, localEntryAt } from './local-entry.ts'
 
 export interface EntryName {
   readonly name: string
@@ -27,6 +28,7 @@ export interface LocalFolderOptions {
 }
 
 const conflict = 'its name conflicts with another entry or an existing file'
+const notAllowed = 'the file system does not allow its name'
 
 /** Describes why an entry could not be created. */
 export const failureText = (error: unknown): string => codeOf(error) === 'EEXIST' ? conflict : reasonOf(error)
@@ -36,15 +38,35 @@ export class LocalFolder {
   /** Below a renamed folder, this is `reuse`, so that no existing file is replaced there either. */
   readonly #existing: Slot['existing']
   readonly #present: ReadonlySet<string>
+  readonly #stored: ReadonlySet<string>
   readonly #names: FolderNames
   readonly #platform: NodeJS.Platform
+  #presentNames: FolderNames | undefined
 
   constructor ({ path, existing }: Slot, { present, names, platform }: LocalFolderOptions) {
     this.path = path
     this.#existing = existing
     this.#present = new Set(present)
+    this.#stored = new Set(names)
     this.#names = new FolderNames(names)
     this.#platform = platform
+  }
+
+  /** Returns the existing local entry for a stored one, which an earlier download may have given a substitute name. */
+  find ({ name, repetition }: EntryName): LocalEntry | undefined {
+    const isAllowed = repetition === 0 && (this.#platform !== 'win32' || isWindowsName(name))
+    const own = isAllowed ? localEntryAt(join(this.path, name)) : undefined
+    if (own !== undefined && this.#present.has(name)) return own
+    // The file system may list the name in another case or Unicode form.
+    this.#presentNames ??= new FolderNames(this.#present)
+    if (own !== undefined && this.#names.isUnique(name) && this.#presentNames.isUnique(name)) return own
+    const [substitute = ''] = new FolderNames().substitutesOf(name, repetition)
+    if (!this.#present.has(substitute) || this.#stored.has(substitute)) return undefined
+    const isTaken = repetition > 0 || own !== undefined
+    // Prefer the stored name if nothing is known to prevent it.
+    if (!isTaken && isWindowsName(name) && Buffer.byteLength(name) <= maxSubstituteBytes) return undefined
+    const found = localEntryAt(join(this.path, substitute))
+    return found && { ...found, renamedBecause: isTaken ? conflict : notAllowed }
   }
 
   /**
@@ -60,7 +82,7 @@ export class LocalFolder {
         return { slot, result: await create(slot) }
       } catch (error) {
         renamedBecause = ['EINVAL', 'EILSEQ', 'ENOENT'].includes(codeOf(error) ?? '')
-          ? 'the file system does not allow its name'
+          ? notAllowed
           : failureText(error)
       }
     }
@@ -79,7 +101,7 @@ export class LocalFolder {
   /** Returns the reason why a name must not be tried, if there is one. */
   async #refusalOf (name: string): Promise<string | undefined> {
     if (this.#platform === 'win32') return isWindowsName(name) ? undefined : 'Windows does not allow its name'
-    return name.endsWith('.') && await dropsFinalDot(this.path) ? 'the file system does not allow its name' : undefined
+    return name.endsWith('.') && await dropsFinalDot(this.path) ? notAllowed : undefined
   }
 
   #slotOf (name: string, existing: Slot['existing']): Slot {

@@ -16,6 +16,7 @@ import { command } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
 import { explainUnsupported, requireName } from '../lookup/requests.ts'
 import { prettyJson } from '../output.ts'
+import { findPath, logPath } from './path-log.ts'
 
 const day = 86_400_000
 
@@ -75,23 +76,27 @@ function settingsText (state: NameState): string {
 }
 
 export const log = command({
-  usage: '<NAME>',
+  usage: '<NAME>[/path]',
   minArguments: 1,
   description:
     `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
+
+With a path, lists only the versions in which that file or folder was added, changed or removed.
 
 A conflict is a version that was published at the same time as the current one, through another machine. It is kept until a publish or a rollback replaces both.
 
 With --backup, the list also has the removed versions that earlier snapshots hold.`,
   examples: [
     ['name log photos', 'list the versions'],
+    ['name log photos/2024/cat.jpg', 'find the versions of a file, also if it has been removed'],
     ['name log --backup /mnt/usb/cluster photos', 'list the versions in a backup']
   ],
   flags: backupFlags,
   ...readingBackup<typeof backupFlags>(async (context) => {
     const { args: [name], out, err, program } = context
-    const state = await requireName(context, name)
+    const { state, path } = await findPath(context, name ?? '') ?? { state: await requireName(context, name), path: '' }
     const { versions } = await context.backup?.withEarlier(state) ?? state
+    if (path !== '') return await logPath(context, { ...state, versions }, path, (version) => roleOf(state, version))
     if (out.encoding === 'json') {
       for (const version of versions) {
         await out.text(

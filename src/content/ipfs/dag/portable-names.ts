@@ -5,7 +5,7 @@ import { bytesOfName } from '../../../base/encoding/file-names.ts'
 
 const maxNameBytes = 255
 /** The maximum length of a substitute. Some encrypting file systems allow only 143 bytes. */
-const maxSubstituteBytes = 128
+export const maxSubstituteBytes = 128
 /** Ends the search for a free name on a file system that maps all substitutes to one name. */
 const maxSubstitutes = 100
 const forbidden = /[/\\:*?"<>|\p{Cc}\p{Cs}\p{Bidi_Control}]|[. ]$/gu

@@ -136,6 +136,7 @@ describe.each([
     const written = Object.values(result.tree).filter((text) => text !== 'directory').map((text) => text.slice(-1))
     expect(written.toSorted()).toEqual(['1', '2', 'z'])
     expect(await get()).toEqual(result)
+    expect(await get('--update', '--overwrite')).toMatchObject({ code: 1, tree: result.tree })
   })
 })
 
@@ -146,8 +147,8 @@ async function getter (root: CID) {
   mkdirSync(out)
   // Wrap the content in a folder to give it a name, because an identity CID is too long for a file name.
   const path = `${directory(['root', root])}/root`
-  const get = async () => {
-    const { code, error } = await ctl('get', path, '-o', out)
+  const get = async (...flags: string[]) => {
+    const { code, error } = await ctl('get', path, '-o', out, ...flags)
     return { code, error: error.replaceAll(`${out}/`, ''), tree: treeOf(join(out, 'root')) }
   }
   return { get, out, root: join(out, 'root') }
@@ -168,6 +169,17 @@ error : the download has finished, but 2 entries were renamed. For an exact copy
   const second = await get()
   expect(Object.values(second.tree).toSorted()).toEqual(['1', '2', 'directory', 'directory', 'edited', 'edited'])
   expect(await get()).toEqual(second)
+  expect((await get('--update')).error).toContain('kept Inc./x: it matches no stored version')
+  expect(Object.values((await get('--update', '--overwrite')).tree)).not.toContain('edited')
+})
+
+test('updates a file that the file system lists in another case', async () => {
+  disk.isInsensitive = true
+  const { get, root } = await getter(directory(['README', file('1')]))
+  mkdirSync(root)
+  writeFileSync(join(root, 'readme'), 'mine')
+  expect(await get('--update')).toMatchObject({ code: 1, tree: { '/readme': 'mine' } })
+  expect(await get('--update', '--overwrite')).toMatchObject({ code: 0, tree: { '/readme': '1' } })
 })
 
 test('shortens a name that is too long, and writes nothing through an existing link', async () => {

@@ -1,0 +1,38 @@
+/** Decides what an update does with a local entry. */
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import { UsageError } from '../command.ts'
+import { reasonOf } from '../upload/files.ts'
+import type { StoredEntry } from './entry.ts'
+import type { LocalEntry } from './local-entry.ts'
+import type { StoredCopies } from './stored-copies.ts'
+
+export type Decision =
+  | { readonly action: 'none', readonly metadata: FileMetadata }
+  | { readonly action: 'replace' }
+  | { readonly action: 'keep', readonly reason: string, readonly needsOverwrite?: boolean }
+
+/** Decides about the local entry at the path of a stored file or link. It is replaced only if no content is lost. */
+export async function decide (
+  copies: StoredCopies,
+  local: LocalEntry,
+  entry: StoredEntry,
+  mayOverwrite: boolean
+): Promise<Decision> {
+  if (!local.stats.isFile() && !local.stats.isSymbolicLink()) {
+    const kind = local.stats.isDirectory() ? 'a folder' : 'a special file'
+    return { action: 'keep', reason: `${kind} is in the place of a file. Move it away` }
+  }
+  let metadata: FileMetadata | undefined
+  try {
+    metadata = await copies.compare(local, entry)
+  } catch (error) {
+    // Only a local file that cannot be read causes a UsageError.
+    if (!(error instanceof UsageError)) throw error
+    if (mayOverwrite) return { action: 'replace' }
+    return { action: 'keep', reason: `it cannot be read (${reasonOf(error.cause)})`, needsOverwrite: true }
+  }
+  if (metadata !== undefined) return { action: 'none', metadata }
+  if (mayOverwrite || await copies.hasVersionOf(local, entry)) return { action: 'replace' }
+  const subject = local.stats.isFile() ? 'it' : 'it is a symbolic link that'
+  return { action: 'keep', reason: `${subject} matches no stored version`, needsOverwrite: true }
+}

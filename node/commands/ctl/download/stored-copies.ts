@@ -1,0 +1,126 @@
+/** Compares local files with the stored content of a download, and with its other versions. */
+import { CID } from 'multiformats/cid'
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { concat } from '../../../../src/base/encoding/bytes.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import type { CtlContext } from '../command.ts'
+import { type ContentSource, peek, sourceOf, whileReading } from '../content-source.ts'
+import type { Decrypt } from '../encryption.ts'
+import { type NamedPin, namedPins, storedPath, versionPin } from '../lookup/named-pins.ts'
+import type { Target } from '../lookup/resolve.ts'
+import { nameReader, ownNames } from '../lookup/upload-token.ts'
+import { fileError, linkTargetOf, onDisk } from '../upload/files.ts'
+import type { StoredEntry } from './entry.ts'
+import type { LocalEntry } from './local-entry.ts'
+import { hasSameBytes } from './same-bytes.ts'
+
+async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of chunks) hash.update(chunk)
+  return hash.digest('hex')
+}
+
+export class StoredCopies {
+  readonly #context: CtlContext
+  readonly #target: Target
+  readonly #decrypt: Decrypt | undefined
+  #others: Promise<readonly NamedPin[]> | undefined
+  /** The versions that could not be read. They are not asked again, because each request could wait for a timeout. */
+  readonly #unreadable = new Set<NamedPin>()
+
+  constructor (context: CtlContext, target: Target, decrypt: Decrypt | undefined) {
+    this.#context = context
+    this.#target = target
+    this.#decrypt = decrypt
+  }
+
+  /** Returns the stored mode and mtime if a local file or link has the content of `entry`, and otherwise undefined. */
+  async compare (local: LocalEntry, entry: StoredEntry): Promise<FileMetadata | undefined> {
+    return await this.#compare(local, entry, sourceOf(this.#context, this.#target.reader), 0)
+  }
+
+  /** Returns true if another version has the content of a local file or link at the path of `entry`. */
+  async hasVersionOf (local: LocalEntry, { cid, relative }: StoredEntry): Promise<boolean> {
+    const [{ client, signal, err }, { pin, path, reader }] = [this.#context, this.#target]
+    if (pin === undefined) return false
+    const inside = path.slice(storedPath(pin).length) + (relative === '' ? '' : `/${relative}`)
+    const compared = new Set([cid])
+    for (const other of await (this.#others ??= this.#otherVersions(pin))) {
+      if (this.#unreadable.has(other)) continue
+      const [from, source] = [sourceOf(this.#context, reader && nameReader(client, other)), storedPath(other) + inside]
+      const found = await peek(from, source, { signal }).catch((error: unknown) => {
+        signal.throwIfAborted()
+        if (errorCodeOf(error) === 'path_not_found' || this.#unreadable.has(other)) return
+        this.#unreadable.add(other)
+        err(`warning: the version ${other.cid} cannot be read, so local files are not compared with it\n`)
+      })
+      if (found === undefined || found.kind === 'directory' || compared.has(found.cid)) continue
+      compared.add(found.cid)
+      // A copy that cannot be read or decrypted is no evidence that the local content is stored.
+      const same = await this.#compare(local, { source, relative, cid: found.cid }, from).catch(() => {
+        signal.throwIfAborted()
+      })
+      if (same !== undefined) return true
+    }
+    return false
+  }
+
+  /** Lists the other contents of a published name, or the other pins with the same name, the newest first. */
+  async #otherVersions ({ name, cid, version }: NamedPin): Promise<readonly NamedPin[]> {
+    const list = this.#target.reader === undefined ? namedPins : ownNames
+    const pins = name === '' ? [] : await toArray(list(this.#context, { name }))
+    if (version === undefined) {
+      return pins.filter((pin) => pin.version === undefined && pin.cid !== cid).toSorted((a, b) => b.time - a.time)
+    }
+    const state = pins.find((pin) => pin.published !== undefined)?.published
+    const versions = state === undefined ? [] : (await this.#context.backup?.withEarlier(state) ?? state).versions
+    const byContent = new Map(versions.map((each) => [each.content, versionPin(each)]))
+    byContent.delete(version.content)
+    return [...byContent.values()]
+  }
+
+  async #compare (
+    local: LocalEntry,
+    entry: StoredEntry,
+    from: ContentSource,
+    timeout?: number
+  ): Promise<FileMetadata | undefined> {
+    // The blocks of an encrypted file reveal nothing about its plaintext, and an upload token cannot read blocks.
+    const hasBlocks = this.#decrypt === undefined && this.#target.reader === undefined
+    if (hasBlocks && local.stats.isFile()) return await this.#compareBlocks(local, CID.parse(entry.cid), timeout)
+    return await whileReading(this.#context.signal, async (signal) => {
+      const node = await from.node(entry.source, { signal, timeout })
+      if (node.kind === 'symlink') {
+        const isSame = local.stats.isSymbolicLink() && linkTargetOf(local.path) === node.target
+        return isSame ? { mtime: node.mtime } : undefined
+      }
+      if (node.kind !== 'file' || !local.stats.isFile()) return undefined
+      if (this.#decrypt === undefined && (node.size ?? local.stats.size) !== local.stats.size) return undefined
+      const stored = await digestOf(this.#decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
+      const own = await digestOf(createReadStream(onDisk(local.path), { signal })).catch((cause: unknown) => {
+        signal.throwIfAborted()
+        throw fileError('read', local.path, cause)
+      })
+      return own === stored ? { mode: node.mode, mtime: node.mtime } : undefined
+    })
+  }
+
+  async #compareBlocks ({ path }: LocalEntry, cid: CID, timeout?: number): Promise<FileMetadata | undefined> {
+    const { client, signal, backup } = this.#context
+    const query = new URLSearchParams({ format: 'raw', ...timeout !== undefined && { timeout: `${timeout}ms` } })
+    const download: BlockGet = async (each) =>
+      concat(await toArray((await client.requestBytes('GET', `/ipfs/${each}`, { signal, query })).body))
+    let metadata: FileMetadata = {}
+    const matchesMetadata = (stored: FileMetadata): boolean => {
+      metadata = stored
+      return true
+    }
+    return await hasSameBytes(path, cid, backup?.blockGet ?? download, { signal, matchesMetadata })
+      ? metadata
+      : undefined
+  }
+}

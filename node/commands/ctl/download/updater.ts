@@ -1,0 +1,185 @@
+/** The steps that turn a download into an update, which changes an existing entry only if `decide` allows it. */
+import { rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import { codeOf } from '../../../system/files.ts'
+import { syncFolder } from '../../../system/fsync-directory.ts'
+import { onDisk, reasonOf } from '../upload/files.ts'
+import { makeFolder, namesIn, restoreMetadata, type Slot } from './create.ts'
+import type { Decision } from './decide.ts'
+import type { Deviation, Entry, StoredEntry } from './entry.ts'
+import {
+  hasMetadata,
+  LocalChangeError,
+  type LocalEntry,
+  localEntryAt,
+  replace,
+  requireRealFolders,
+  requireUnchanged
+} from './local-entry.ts'
+import type { Placed } from './local-folder.ts'
+import { isAbandoned, partialPathIn } from './partial.ts'
+
+/** The errors of a local entry that is protected or in use. The update continues with the other entries. */
+const accessFailures: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM', 'EBUSY'])
+const concurrentSyncs = 8
+
+/** The result of an update for one entry. `adjusted` means that only its mode or mtime differed. */
+export type Outcome = 'added' | 'replaced' | 'adjusted' | 'unchanged' | 'kept'
+
+export interface UpdaterOptions {
+  readonly isDryRun: boolean
+  readonly decide: (local: LocalEntry, entry: StoredEntry) => Promise<Decision>
+  /** Receives each file and link, and each folder that is kept, gets another mode, or is new and empty. */
+  readonly onOutcome: (outcome: Outcome, relative: string, isFolder: boolean) => Promise<void>
+}
+
+type OpenFolder = Placed<readonly string[]> | undefined
+
+export class Updater {
+  readonly deviations: Deviation[] = []
+  receivedBytes = 0
+  readonly #root: string
+  readonly #options: UpdaterOptions
+  readonly #changedFolders = new Set<string>()
+
+  constructor (root: string, options: UpdaterOptions) {
+    this.#root = root
+    this.#options = options
+  }
+
+  /** Compares a file or link with its local entry. Returns the entry to download, or undefined if there is none. */
+  async compare (entry: Entry): Promise<Entry | undefined> {
+    return await this.attempt(entry, async () => {
+      if (entry.relative === '') {
+        await this.#removeLeftovers(entry.folder.path, await namesIn(entry.folder.path).catch(() => []))
+      }
+      const local = this.#find(entry)
+      const decision = local && await this.#options.decide(local, entry)
+      if (decision?.action === 'keep') await this.#keep(entry, decision.reason, decision.needsOverwrite)
+      else if (local !== undefined && decision?.action === 'none') await this.#adjust(entry, local, decision.metadata)
+      else if (this.#options.isDryRun) await this.#report(local === undefined ? 'added' : 'replaced', entry)
+      else return { ...entry, replaces: local }
+      return undefined
+    })
+  }
+
+  /** Opens a folder, or calls `create` if it is missing. Returns undefined if the folder is left out. */
+  async openFolder (
+    entry: Entry,
+    { metadata, names }: { readonly metadata: FileMetadata, readonly names: readonly string[] },
+    create: () => Promise<OpenFolder>
+  ): Promise<OpenFolder> {
+    const { isDryRun } = this.#options
+    return await this.attempt(entry, async () => {
+      if (!isDryRun) this.requireRealFolder(entry.folder.path)
+      const local = this.#find(entry)
+      if (local === undefined) {
+        // A dry run continues with a path that does not exist, so that all entries of the folder count as new.
+        const missing: Slot = { path: partialPathIn(entry.folder.path), existing: 'reuse' }
+        const placed = isDryRun ? { slot: missing, result: [] } : await create()
+        if (!isDryRun) this.#changedFolders.add(entry.folder.path)
+        if (placed !== undefined && names.length === 0) await this.#report('added', entry, true)
+        return placed
+      }
+      if (!local.stats.isDirectory()) {
+        const kind = local.stats.isSymbolicLink() ? 'a symbolic link' : 'a file'
+        await this.#keep(entry, `${kind} is in the place of a folder. Move it away`)
+        return undefined
+      }
+      const slot: Slot = { path: local.path, existing: 'reuse' }
+      const present = isDryRun ? await namesIn(slot.path) : await makeFolder(slot, metadata)
+      if (!hasMetadata(local, { mode: metadata.mode })) await this.#report('adjusted', entry, true)
+      await this.#removeLeftovers(slot.path, present, names)
+      return { slot, result: present }
+    })
+  }
+
+  /** Gives a complete file or link its final name. For a new entry, calls `add`, which returns false if it is skipped. */
+  async commit (entry: Entry, partial: string, add: () => Promise<boolean>): Promise<void> {
+    await this.attempt(entry, async () => {
+      this.requireRealFolder(entry.folder.path)
+      if (entry.replaces !== undefined) await replace(entry.replaces, partial)
+      else if (!await add()) return
+      this.#changedFolders.add(dirname(partial))
+      await this.#report(entry.replaces === undefined ? 'added' : 'replaced', entry)
+    })
+  }
+
+  /** Adds the size of each chunk to `receivedBytes`. */
+  async *counted (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of content) {
+      this.receivedBytes += chunk.length
+      yield chunk
+    }
+  }
+
+  /** Makes the new names durable. */
+  async sync (): Promise<void> {
+    await forEachConcurrently(this.#changedFolders, concurrentSyncs, syncFolder)
+  }
+
+  /** Returns true if a folder needs its stored mode and mtime after its entries have been written. */
+  needsMetadata (path: string, metadata: FileMetadata): boolean {
+    if (this.#options.isDryRun || (metadata.mode ?? metadata.mtime) === undefined) return false
+    const local = localEntryAt(path)
+    return local === undefined || !hasMetadata(local, metadata)
+  }
+
+  /** Throws LocalChangeError if a folder or one of its parents has become a link, which would redirect a write. */
+  requireRealFolder (folder: string): void {
+    requireRealFolders(this.#root, folder)
+  }
+
+  /** Runs a step for an entry. If it fails for a reason that concerns only that entry, lists the entry as kept. */
+  async attempt<T> (entry: Entry, step: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await step()
+    } catch (error) {
+      if (!(error instanceof LocalChangeError) && !accessFailures.has(codeOf(error))) throw error
+      await this.#keep(entry, reasonOf(error))
+      return undefined
+    }
+  }
+
+  #find (entry: Entry): LocalEntry | undefined {
+    const local = entry.folder.find(entry)
+    if (local?.renamedBecause !== undefined) {
+      this.deviations.push({ kind: 'renamed', entry: entry.relative, path: local.path, reason: local.renamedBecause })
+    }
+    return local
+  }
+
+  /** Gives a file or link that has the stored content the stored mode and mtime. */
+  async #adjust (entry: Entry, local: LocalEntry, { mode, mtime }: FileMetadata): Promise<void> {
+    requireUnchanged(local)
+    const metadata = { mode: entry.hasWindowsModes ? undefined : mode, mtime }
+    if (hasMetadata(local, metadata)) return await this.#report('unchanged', entry)
+    this.requireRealFolder(entry.folder.path)
+    try {
+      if (!this.#options.isDryRun) await restoreMetadata(local.path, metadata)
+    } catch (error) {
+      this.deviations.push({ kind: 'metadata', entry: entry.relative, reason: reasonOf(error) })
+      return
+    }
+    await this.#report('adjusted', entry)
+  }
+
+  /** Removes the temporary files that a killed download has left in a folder. */
+  async #removeLeftovers (folder: string, present: readonly string[], stored: readonly string[] = []): Promise<void> {
+    if (this.#options.isDryRun) return
+    for (const name of present.filter((each) => isAbandoned(each) && !stored.includes(each))) {
+      await rm(onDisk(join(folder, name))).catch(() => {})
+    }
+  }
+
+  async #keep (entry: Entry, reason: string, needsOverwrite = false): Promise<void> {
+    this.deviations.push({ kind: 'kept', entry: entry.relative, reason, needsOverwrite })
+    await this.#report('kept', entry)
+  }
+
+  async #report (outcome: Outcome, { relative }: Entry, isFolder = false): Promise<void> {
+    await this.#options.onOutcome(outcome, relative, isFolder)
+  }
+}
