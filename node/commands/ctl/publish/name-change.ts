@@ -11,7 +11,8 @@ import { warnOfLinks } from '../lookup/removed-pins.ts'
 import { requireName, sendVersion } from '../lookup/requests.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
-import { destinationOf, editName, folderFinder, innerPath, requireNoConflicts } from './path-edit.ts'
+import { destinationOf, editName, innerPath, requireNoConflicts } from './path-edit.ts'
+import { StoredPaths } from './stored-paths.ts'
 import { selectVersion } from './versions.ts'
 
 /** Publishes the content of a version again, unless the name has changed since `state` was read. */
@@ -91,8 +92,12 @@ If TO is an existing folder or ends with a slash, FROM is moved into it. Missing
     const [name, source = '', target = ''] = context.args
     const from = innerPath(source)
     await editName(context, await requireName(context, name), async ({ current }) => {
-      const to = await destinationOf(target, segmentsOf(from).at(-1) ?? '', folderFinder(context, current))
-      return { source: () => ({ kind: 'edit', entries: [], move: [{ from, to }] }), summary: `Moved ${from} to ${to}.` }
+      const to = await destinationOf(target, segmentsOf(from).at(-1) ?? '', new StoredPaths(context, current))
+      return {
+        source: () => ({ kind: 'edit', entries: [], move: [{ from, to }] }),
+        links: [to],
+        summary: `Moved ${from} to ${to}.`
+      }
     })
   }
 })

@@ -1,6 +1,5 @@
 /** `pinswarm name put`. */
 import { basename, resolve } from 'node:path'
-import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { command, toggle, UsageError } from '../command.ts'
 import { requireName } from '../lookup/requests.ts'
@@ -8,7 +7,10 @@ import { walkFlags } from '../upload/local-walk.ts'
 import { releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { versionFlags } from './flags.ts'
 import { openLocal } from './local-source.ts'
-import { destinationOf, editName, folderFinder } from './path-edit.ts'
+import { destinationOf, editName } from './path-edit.ts'
+import { findKept, pathBelow, placedEntries } from './put-entries.ts'
+import { isSite } from './site-checks.ts'
+import { StoredPaths } from './stored-paths.ts'
 
 const putFlags = {
   ...versionFlags,
@@ -24,7 +26,7 @@ export const put = command({
 
 PATH is the place inside the name, by default the name of the source in the top folder. If PATH ends with a slash, the source goes into that folder. So does a file if PATH is an existing folder. Missing folders are created.
 
-A file replaces the file at its path. A folder is merged with the folder at its path, and nothing is removed. Dotfiles and the folders of pinswarm are treated as by \`publish\`.`,
+A file replaces the file at its path. A folder is merged with the folder at its path, and nothing is removed. A file whose bytes are already there keeps its CID, unless modes or times are to be stored. Dotfiles and the folders of pinswarm are treated as by \`publish\`.`,
   examples: [
     ['name put docs report.pdf', 'add a file to the top folder'],
     ['name put photos ./trip 2026/', 'add a folder as 2026/trip'],
@@ -41,23 +43,22 @@ A file replaces the file at its path. A folder is merged with the folder at its 
     // As for cp, `.` and `folder/.` stand for the entries of the folder.
     const sourceName = basename(source) === '.' ? '' : basename(resolve(source))
     await editName(context, state, async ({ current }) => {
-      const find = folderFinder(context, current)
-      const top = await destinationOf(target, sourceName, content.kind === 'file' ? find : undefined)
-      async function* entries (): AsyncGenerator<UploadEntry> {
-        if (content.kind === 'folder' && !hasAttributes && await find(top) === undefined) {
-          yield { kind: 'directory', path: top }
-        }
-        for await (const entry of content.entries()) {
-          const path = [top, entry.path].filter((part) => part !== '').join('/')
-          // An entry for an existing folder would clear its mode and its modification time.
-          if (entry.kind !== 'directory' || hasAttributes || await find(path) === undefined) yield { ...entry, path }
-        }
+      const stored = new StoredPaths(context, current)
+      const top = await destinationOf(target, sourceName, content.kind === 'file' ? stored : undefined)
+      const placed = { content, totals, top }
+      const { kept, uploaded } = hasAttributes
+        ? { kept: new Set<string>(), uploaded: totals }
+        : await findKept(context, placed, stored)
+      const links: string[] = []
+      for await (const { kind, relative } of isSite(state.name) ? content.paths() : []) {
+        if (kind === 'symlink') links.push(pathBelow(top, relative))
       }
       return {
-        source: () => ({ kind: 'edit', entries: entries() }),
-        uploaded: totals,
+        source: () => ({ kind: 'edit', entries: placedEntries(placed, kept) }),
+        uploaded,
+        links,
         options: {
-          size: totals.bytes,
+          size: uploaded.bytes,
           refuseShrink: !flags.allowShrink,
           preserveMode: flags.preserveMode || undefined,
           preserveMtime: flags.preserveMtime || undefined

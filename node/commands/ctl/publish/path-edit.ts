@@ -4,15 +4,16 @@ import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
-import { countChanges, type Tree } from '../../../../src/content/versions/changes.ts'
-import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
+import { countChanges } from '../../../../src/content/versions/changes.ts'
+import type { NameSource, NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { requireName, sendVersion } from '../lookup/requests.ts'
 import type { Totals } from '../upload/files.ts'
 import { publishOptionsOf, type versionFlags } from './flags.ts'
 import { orShortVersion, type Outcome, reportVersion } from './outcome.ts'
-import { isSite, storedSiteNotes } from './site-checks.ts'
+import { brokenLinkNotes, isSite, storedSiteNotes } from './site-checks.ts'
+import { StoredPaths } from './stored-paths.ts'
 import { changesOfVersions, treeOf } from './versions.ts'
 
 type Context = CommandContext<typeof versionFlags>
@@ -22,12 +23,11 @@ export interface PathEdit {
   readonly source: () => NameSource<UploadEntries>
   readonly options?: PublishOptions
   readonly uploaded?: Totals
+  /** The new paths that may be symbolic links. A warning names those that a site cannot serve. */
+  readonly links?: readonly string[]
   /** A sentence to print instead of the counts of changed files. */
   readonly summary?: string
 }
-
-/** Returns the entries of the folder at a path, or undefined if there is no such folder. */
-export type FolderFinder = (path: string) => ReturnType<Tree['entriesOf']>
 
 /** The maximum number of attempts while other clients change the name. */
 const maxAttempts = 5
@@ -39,31 +39,14 @@ export function innerPath (text: string): string {
   throw new UsageError(`the path ${JSON.stringify(text)} names nothing inside the name. Give one such as notes/a.txt`)
 }
 
-/** Returns a function that looks up the folders of a version, and reads each of them only once. */
-export function folderFinder (context: CtlContext, version: NameVersion): FolderFinder {
-  const { root, entriesOf } = treeOf(context, version)
-  const known = new Map<string, ReturnType<FolderFinder>>()
-  const read: FolderFinder = async (path) => {
-    const slash = path.lastIndexOf('/')
-    const cid = path === '' ? root : (await find(path.slice(0, Math.max(0, slash))))?.get(path.slice(slash + 1))
-    return cid && await entriesOf(cid)
-  }
-  const find: FolderFinder = async (path) => {
-    const entries = known.get(path) ?? read(path)
-    known.set(path, entries)
-    return await entries
-  }
-  return find
-}
-
 /**
  * Returns the path of an entry called `name` that goes to `target`. The entry goes into `target` if that is written as
- * a folder, or if `find` shows that it is one. Otherwise, `target` is the path itself.
+ * a folder, or if `stored` shows that it is one. Otherwise, `target` is the path itself.
  */
-export async function destinationOf (target: string, name: string, find?: FolderFinder): Promise<string> {
+export async function destinationOf (target: string, name: string, stored?: StoredPaths): Promise<string> {
   if (target === '') throw new UsageError('the destination is empty. For the top folder, use "/"')
   const path = segmentsOf(target).join('/')
-  const isFolder = /(?:^|\/)\.?$/.test(target) || await find?.(path) !== undefined
+  const isFolder = /(?:^|\/)\.?$/.test(target) || await stored?.folderAt(path) !== undefined
   return isFolder ? segmentsOf(`${path}/${name}`).join('/') : path
 }
 
@@ -80,13 +63,17 @@ export function requireNoConflicts ({ program }: CtlContext, { name, conflicts }
 /** Prints the result. The version is already published, so a failure to read it is printed instead of thrown. */
 async function report (
   context: Context,
-  { uploaded, summary }: PathEdit,
+  { uploaded, links = [], summary }: PathEdit,
   outcome: Outcome,
   before: NameState
 ): Promise<void> {
   const { version } = outcome
   const inspect = async (): Promise<Outcome['changes']> => {
-    if (isSite(version.name)) printNotes(context, await storedSiteNotes(treeOf(context, version)))
+    if (isSite(version.name)) {
+      const [stored, broken] = [new StoredPaths(context, version), [] as string[]]
+      for (const path of links) if (!await stored.isServed(path)) broken.push(path)
+      printNotes(context, [...await storedSiteNotes(treeOf(context, version)), ...brokenLinkNotes(broken)])
+    }
     if (summary === undefined) return await countChanges(changesOfVersions(context, before.current, version))
     if (context.out.encoding === 'text') context.err(`${printable(summary)}\n`)
     return undefined

@@ -18,6 +18,11 @@ const topNotes = (names: Pick<ReadonlySet<string>, 'has'>): readonly string[] =>
     : []
 ]
 
+export const brokenLinkNotes = (links: readonly string[]): readonly string[] =>
+  links.length === 0
+    ? []
+    : [`warning: these links lead outside the site or to nothing in it, and will not be served: ${shortList(links)}`]
+
 /** Returns the warnings about a site that the cluster stores. Only its top folder is read. */
 export async function storedSiteNotes ({ root, entriesOf }: Tree): Promise<readonly string[]> {
   const entries = await entriesOf(root)
@@ -38,12 +43,7 @@ export async function siteNotes (content: LocalContent): Promise<readonly string
     const real = await followLinks('', path.split('/'), (folder, name) => entries.get(folder + name))
     if (real === undefined) broken.push(`${path} -> ${link}`)
   }
-  return [
-    ...topNotes(entries),
-    ...broken.length === 0
-      ? []
-      : [`warning: these links lead outside the site or to nothing in it, and will not be served: ${shortList(broken)}`]
-  ]
+  return [...topNotes(entries), ...brokenLinkNotes(broken)]
 }
 
 /** Throws if a server would refuse to share the content because of a file such as `_redirects` or `_headers`. */

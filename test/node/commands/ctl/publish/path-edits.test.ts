@@ -1,5 +1,5 @@
 /** Tests `name put`, `name mv` and `name rm --path`. */
-import { chmod, mkdir, utimes } from 'node:fs/promises'
+import { chmod, mkdir, symlink, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { resolvePath } from '../../../../../src/content/ipfs/dag/resolve.ts'
@@ -52,14 +52,18 @@ it('puts, moves and removes paths, with one version for each command', async () 
 it('keeps the CIDs of other importers, and the modes and times of folders', async () => {
   const { succeed, write, folder, local, cidAt, content, peer } = await editor()
   await write({ 'keep/large': 'x'.repeat(5000), 'edited/a': 'a', 'edited/sub/b': 'b' })
+  await symlink('large', local('keep/link'))
   await chmod(local('edited'), 0o750)
   await utimes(local('edited'), 1000.5, 1000.5)
   const root = await succeed('add', '-r', '-Q', '--chunker', 'size-999', '--preserve-mode', '--preserve-mtime', folder)
   await succeed('publish', root.trim(), '-n', 'docs')
   const before = [await cidAt('keep'), await cidAt('edited/sub')]
   expect(before.join()).toMatch(/^Qm\w+,Qm/)
-  await write({ 'new/edited/c': 'c' })
-  await succeed('name', 'put', 'docs', local('new/edited'))
+  for (const args of [[`${folder}/.`], [local('keep/large'), 'keep']]) {
+    expect(await succeed('name', 'put', 'docs', ...args)).toMatch(/^docs is unchanged.*\n$/)
+  }
+  await write({ 'new/edited/c': 'c', 'new/edited/sub/b': 'b' })
+  expect(await succeed('name', 'put', 'docs', local('new/edited'))).toContain('Uploaded 1 file (1 B)')
   await succeed('name', 'mv', 'docs', 'edited/sub', 'moved')
   await succeed('name', 'rm', 'docs', '--path', 'edited/a')
   expect([await cidAt('keep'), await cidAt('moved')]).toEqual(before)
@@ -120,6 +124,9 @@ it('applies the rules for shared versions', async () => {
   await succeed('publish', local('new'), '--site', 'example.com')
   expect(await shared('mv', 'site:example.com', 'b', '_redirects')).toMatchObject(failure('line 1', 2))
   expect((await shared('mv', 'site:example.com', 'b', 'c')).stderr).toContain('no index.html')
+  await symlink('../c', local('new/good'))
+  await symlink('../gone', local('new/bad'))
+  expect((await shared('put', 'site:example.com', local('new'))).stderr).toContain('will not be served: new/bad\n')
 })
 
 it('keeps a concurrent change, but never undoes an unshare or discards a conflict', async () => {
