@@ -201,20 +201,22 @@ export const editingApi = define({
   }),
   repairCopies: route('POST', '/pinset/repair', ['pin'], {
     body: struct({
-      cids: checked(listOf(cid), ({ length }) => length <= maxRepaired, `at most ${maxRepaired} CIDs are allowed`)
+      cids: checked(listOf(cid), ({ length }) => length <= maxRepaired, `at most ${maxRepaired} CIDs are allowed`),
+      hash: optional(boolean).about('instead of repairing known damage, read and hash each complete copy')
     }),
     maxBody,
     lines: struct({
       peer: peerId,
       name: text,
-      state: choice(['scanning', 'repaired', 'failed']),
+      state: choice(['scanning', 'repaired', 'failed', 'hashed', 'damaged']),
+      cid: optional(cid).about('with `hash`, the pin whose copy was checked'),
       scanned: integer.about('the number of blocks that kubo has read'),
       error
     }).about({ title: 'RepairStep' })
   }).about({
     summary: 'Replace the known corrupt blocks of pins in kubo, after their content was uploaded again',
     description:
-      'A holder deletes its corrupt blocks only if it has intact bytes for all that it knows. The response starts at once, and has empty lines while it waits.',
+      'A holder deletes its corrupt blocks only if it has intact bytes for all that it knows. The response starts at once, and has empty lines while it waits. With `hash`, each copy on an online pinswarm server is reported as `hashed`, `damaged` or `failed`. A damaged copy no longer counts.',
     returns: 'the progress and the result of each holder that had corrupt blocks',
     body: 'the CIDs of the pins',
     failures: { 400: 'invalid body', 404: unsupported }

@@ -118,7 +118,10 @@ export const editingRoutes: readonly RestRoute[] = [
     return slowListing(context, editingApi.acceptLoss.lines, results)
   }),
   handle(editingApi.repairCopies, (context, { body }) => {
-    const steps = recoveryOf(context).repairCopies(cidsOf(body.cids), context.request)
+    const steps = recoveryOf(context)[body.hash === true ? 'hashCopies' : 'repairCopies'](
+      cidsOf(body.cids),
+      context.request
+    )
     return slowListing(context, editingApi.repairCopies.lines, steps)
   })
 ]

@@ -8,6 +8,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
 import type { AcceptedLoss, ForceOptions, Recovery } from '../../model/pin/editing.ts'
 import { isAllocatedTo } from '../../model/pin/pin.ts'
+import { hashCopies } from './copy-hashing.ts'
 import { repairCopies } from './copy-repair.ts'
 import { doubtOf } from './orphans.ts'
 
@@ -81,5 +82,6 @@ export const recovery = (components: EditorContext): Recovery => ({
     await components.connector.releaseUnclaimed({ signal })
   },
   acceptLoss: (cid, options) => acceptLoss(components, cid, options),
-  repairCopies: (cids, options) => repairCopies(components, cids, options)
+  repairCopies: (cids, options) => repairCopies(components, cids, options),
+  hashCopies: (cids, options) => hashCopies(components, cids, options)
 })

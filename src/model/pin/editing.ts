@@ -173,11 +173,13 @@ export interface AcceptedLoss {
   readonly error?: string | undefined
 }
 
-/** The progress or the result of `Recovery.repairCopies` on one server. @internal */
+/** The progress or the result of `Recovery.repairCopies` or `Recovery.hashCopies` on one server. @internal */
 export interface RepairStep {
   readonly peer: string
   readonly name: string
-  readonly state: 'scanning' | 'repaired' | 'failed'
+  readonly state: 'scanning' | 'repaired' | 'failed' | 'hashed' | 'damaged'
+  /** The pin whose copy was checked. Only `hashCopies` sets it. */
+  readonly cid?: string | undefined
   /** The number of blocks that kubo has scanned. */
   readonly scanned: number
   readonly error?: string | undefined
@@ -205,6 +207,8 @@ export interface Recovery {
   readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
   /** Tells the holders that use kubo to replace the known corrupt blocks of these pins. */
   readonly repairCopies: (cids: readonly CID[], options: AbortOptions) => AsyncIterable<RepairStep>
+  /** Has the online holders of these pins read and hash their complete copies, and yields one result for each copy. */
+  readonly hashCopies: (cids: readonly CID[], options: AbortOptions) => AsyncIterable<RepairStep>
 }
 
 export interface PinEditing {
