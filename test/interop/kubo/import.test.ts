@@ -1,7 +1,7 @@
 /** Tests `pinswarm import-kubo` with a real kubo and real daemons. */
-import { execFile, spawn } from 'node:child_process'
+import { execFile, execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -41,18 +41,43 @@ const blockFile = async ({ sh, folder }: TestKubo, text: string): Promise<string
   await sh(`grep -rl '${text}' ${folder}/blocks`)
 
 /** Passes requests on to kubo, and records them. A request for which `holds` returns true gets no response. */
-async function spyOn ({ ports }: TestKubo) {
-  const spy = { urls: [] as string[], holds: (_url: string): boolean => false }
+async function spyOn ({ ports }: TestKubo, socket?: string) {
+  const spy = {
+    urls: [] as string[],
+    holds: (_url: string): boolean => false,
+    before: (_url: string): unknown => undefined
+  }
   const server = createServer(({ url = '' }, response) => {
     spy.urls.push(url)
     if (spy.holds(url)) return
+    spy.before(url)
     request({ host: '127.0.0.1', port: ports.api, path: url, method: 'POST' }, (answer) => {
       answer.pipe(response.writeHead(answer.statusCode ?? 500))
     }).on('error', () => response.destroy()).end()
-  }).listen(0, '127.0.0.1')
+  }).listen(socket === undefined ? { port: 0, host: '127.0.0.1' } : { path: socket })
   onTestFinished(() => server.close().closeAllConnections())
   await once(server, 'listening')
   return Object.assign(spy, { port: (server.address() as AddressInfo).port })
+}
+
+/** Checks that no request can change kubo, or make it use its network. */
+function expectOnlyReads (urls: readonly string[]): void {
+  const reads = 'id|repo/stat|pin/ls|files/stat|block/get|block/stat|refs|refs/local|key/list|name/resolve'
+  expect(urls.filter((url) => !new RegExp(`^/api/v0/(${reads})\\?.*offline=true`).test(url))).toEqual([])
+}
+
+/** Flips a bit in the block of an embedded store that contains this text. */
+async function flipBit (folder: string, text: string): Promise<void> {
+  const blocks = join(folder, 'helia/blocks')
+  for (const name of await readdir(blocks, { recursive: true })) {
+    const bytes = await readFile(join(blocks, name)).catch(() => Buffer.of())
+    const at = bytes.indexOf(text)
+    if (at < 0) continue
+    const file = await open(join(blocks, name), 'r+')
+    await file.write(Buffer.of((bytes[at] ?? 0) ^ 1), 0, 1, at).finally(async () => await file.close())
+    return
+  }
+  throw new Error(`no block contains ${text}`)
 }
 
 async function pinswarm ({ env }: Pick<PeerProcess, 'env'>, ...args: readonly string[]) {
@@ -90,7 +115,7 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     const resumed = await pinswarm(peer, '--enc', 'json', ...command)
     expect(resumed).toMatchObject({ code: 0, stderr: expect.stringContaining('private') })
     expect(JSON.parse(resumed.stdout)).toMatchObject({ pins: 6, failed: 0, mfs: 'files' })
-    expect(spy.urls.filter((url) => url.includes(small))).toEqual([])
+    expect(spy.urls.filter((url) => url.includes(`block/get?arg=${small}`))).toEqual([])
     const pins = await collect(peer.client.pins())
     expect(pins).toHaveLength(7)
     expect(pins.filter(isShared)).toEqual([])
@@ -117,9 +142,7 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     })
     expect(await collect(peer.client.pins())).toHaveLength(9)
     expect((await peer.client.names.get('files'))?.current.content).toBe(mfs)
-    for (const url of spy.urls) {
-      expect(url).toMatch(/^\/api\/v0\/(id|repo\/stat|pin\/ls|files\/stat|block\/get)\?.*offline=true/)
-    }
+    expectOnlyReads(spy.urls)
 
     await kubo.stop()
     expect(await pinswarm(peer, 'ipfs', 'verify', '--full')).toMatchObject({ code: 0 })
@@ -128,11 +151,123 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect((await pinswarm(peer, 'cat', 'my site/docs/long')).stdout).toMatch(/\n200000\n$/)
   })
 
-  test('copies pins whose content is inlined in their CIDs, alone and in a batch', async () => {
+  test('stores the complete part of an incomplete MFS, and lists what only kubo has', async () => {
     const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    const [own = '', file = '', key = ''] = (await kubo.sh(`
+      echo mine | ipfs files write --create --parents /own/a.txt; echo kept | ipfs files write --create --parents /mixed/b.txt
+      mkdir remote; echo 'remote one' > remote/1; echo 'remote two' > remote/2
+      ipfs files cp /ipfs/$(ipfs add -Qr --pin=false remote) /mixed/remote
+      ipfs block rm -q $(ipfs add -qn remote/1 remote/2)
+      head -c 3000000 /dev/urandom | ipfs add -Q --pin=false > /dev/null
+      ipfs files stat --hash /own; ipfs files stat --hash /mixed/b.txt; ipfs key gen site`)).split('\n')
+    await kubo.sh(`ipfs name publish --offline --allow-offline --key site ${own}`)
+    const spy = await spyOn(kubo)
+    const command = ['import-kubo', '--api', `127.0.0.1:${spy.port}`, '--mfs-name', 'files']
+    const listed =
+      /1 incomplete path in its MFS:\n +\/mixed\/remote \(Qm[^]*IPNS key site[^]*About 3\.\d MB of unpinned/
+
+    expect(await pinswarm(peer, ...command, '--dry-run')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(listed)
+    })
+    expect(await collect(peer.client.pins())).toEqual([])
+    const partial = await pinswarm(peer, '--enc', 'json', ...command)
+    expect(partial).toMatchObject({ code: 1, stderr: expect.stringMatching(listed) })
+    expect(partial.stderr).toContain('pinswarm share site --ipns-key site.key')
+    expect(JSON.parse(partial.stdout)).toMatchObject({
+      mfs: 'files',
+      only_in_kubo: { mfs_paths: [{ path: '/mixed/remote' }], keys: [{ name: 'site', id: key, path: `/ipfs/${own}` }] }
+    })
+    expect((await pinswarm(peer, 'cat', `${own}/a.txt`)).stdout).toBe('mine\n')
+    expect((await pinswarm(peer, 'cat', file)).stdout).toBe('kept\n')
+    expect((await pinswarm(peer, 'cat', 'files/mixed/b.txt')).stdout).toBe('kept\n')
+    expect(await pinswarm(peer, ...command, '--no-mfs', '--keys-exported'))
+      .toMatchObject({ code: 1, stderr: expect.stringContaining('has left the MFS in kubo only') })
+
+    // Once kubo has the missing blocks, only the key keeps the exit code from being 0.
+    await kubo.sh('ipfs add -Qr --pin=false remote')
+    expect(await pinswarm(peer, ...command))
+      .toMatchObject({ code: 1, stderr: expect.stringContaining('has left 1 IPNS key in kubo only') })
+    expect(await pinswarm(peer, ...command, '--keys-exported'))
+      .toMatchObject({ code: 0, stderr: expect.stringContaining('You can delete its repository') })
+    const current = async () => (await peer.client.names.get('files'))?.current.content
+    const complete = await kubo.sh('ipfs files stat --hash /')
+    expect(await current()).toBe(complete)
+
+    await kubo.sh(`echo new | ipfs files write --create /new.txt; ipfs name publish --offline --allow-offline ${own}`)
+    await rm(await blockFile(kubo, 'remote one'))
+    const refused = await pinswarm(peer, ...command)
+    expect([refused.code, await current()]).toEqual([1, complete])
+    expect(refused.stderr).toMatch(/files has a complete version[^]*ipfs key rotate --oldkey old-self/)
+    expect(await pinswarm(peer, ...command, '--force')).toMatchObject({ code: 1 })
+    expect((await pinswarm(peer, 'cat', 'files/new.txt')).stdout).toBe('new\n')
+
+    const env = { ...process.env, ...kuboEnv(kubo.folder) }
+    spy.before = (url) =>
+      url.includes('refs/local') && execSync('ipfs files mkdir /late; echo late | ipfs add -Q', { env })
+    expect((await pinswarm(peer, ...command)).stderr).toMatch(
+      /was pinned during the import[^]*has changed during the import/
+    )
+    expectOnlyReads(spy.urls)
+  })
+
+  test('repairs a flipped bit when it is repeated, and replaces only the versions of an import', async () => {
+    const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    const { client } = peer
+    const command = ['import-kubo', '--api', `http://127.0.0.1:${kubo.ports.api}`, '--mfs-name', 'files']
+    const write = async (name: string): Promise<string> =>
+      await kubo.sh(`echo 'text of ${name}' | ipfs files write --create /${name}; ipfs files stat --hash /`)
+    const current = async () => (await client.names.get('files'))?.current.content
+
+    // These are the steps of release 0.5.0, which did not mark its versions.
+    const first = await write('first')
+    await kubo.sh(
+      `ipfs pin add --name 'files (being imported)' ${first}; echo 'text of a pin' | ipfs add -w --stdin-name file`
+    )
+    await pinswarm(peer, ...command, '--no-mfs')
+    await client.names.publish('files', { kind: 'path', path: `/ipfs/${first}` })
+    await Promise.all([client.unpin(first), kubo.sh(`ipfs pin rm ${first}`)])
+    const second = await write('second')
+    expect([(await pinswarm(peer, ...command)).code, await current()]).toEqual([0, second])
+
+    const edit = await pinswarm(peer, 'publish', join(kubo.folder, 'version'), '--name', 'files', '--allow-shrink')
+    const edited = await current()
+    expect([edit.code, edited === second]).toEqual([0, false])
+    for (const text of ['text of a pin', 'text of second']) await flipBit(peer.folder, text)
+    const repeated = await pinswarm(peer, ...command)
+    expect(repeated).toMatchObject({ code: 0, stdout: expect.stringContaining('keeps its current version') })
+    expect(repeated.stderr.match(/the copy on home is damaged/g)).toHaveLength(2)
+    expect(repeated.stderr).not.toContain('IPNS key')
+    expect(await pinswarm(peer, 'ipfs', 'verify', '--full')).toMatchObject({ code: 0 })
+
+    const third = await write('third')
+    const refused = await pinswarm(peer, ...command)
+    expect([refused.code, await current()]).toEqual([1, edited])
+    expect(refused.stderr).toContain('not known to come from this kubo')
+    expect([(await pinswarm(peer, ...command, '--force')).code, await current()]).toEqual([0, third])
+  })
+
+  test('finds a flipped bit in the copy of another machine, although its own is intact', async () => {
+    const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    const bootstrap = ['--bootstrap', String((await peer.client.id()).addresses[0])]
+    const other = await startPeer({ name: 'attic', ipfs: 'helia' }, bootstrap)
+    await expect.poll(async () => await peer.client.metrics('freespace'), eventually).toHaveLength(2)
+    await kubo.sh('echo "stored twice" | ipfs add -w --stdin-name file')
+    const command = ['import-kubo', '--api', kubo.api.toString(), '--copies', '2']
+    expect(await pinswarm(peer, ...command)).toMatchObject({ code: 0 })
+    await flipBit(other.folder, 'stored twice')
+    expect(await pinswarm(peer, ...command))
+      .toMatchObject({ code: 0, stderr: expect.stringContaining('the copy on attic is damaged') })
+    expect(await pinswarm(other, 'ipfs', 'verify', '--full')).toMatchObject({ code: 0 })
+  })
+
+  test('copies pins whose content is inlined in their CIDs, alone and in a batch, through a Unix socket', async () => {
+    const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    const socket = join(kubo.folder, 'api.sock')
+    await spyOn(kubo, socket)
     for (const words of [['one'], ['two', 'three']]) {
       for (const word of words) await kubo.sh(`echo ${word} | ipfs add --inline --cid-version 1 --pin-name ${word}`)
-      expect(await pinswarm(peer, 'import-kubo', '--api', kubo.api.toString())).toMatchObject({ code: 0 })
+      expect(await pinswarm(peer, 'import-kubo', '--api', socket)).toMatchObject({ code: 0 })
       for (const word of words) expect((await pinswarm(peer, 'cat', word)).stdout).toBe(`${word}\n`)
     }
   })
@@ -187,8 +322,8 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
   test('switches a server to the embedded store only when it is stopped and has every block', async () => {
     const kubo = await newKubo()
     const spy = await spyOn(kubo)
-    const [first = '', lastChunk = ''] =
-      (await kubo.sh('cid=$(seq 300000 | ipfs add -Q); echo $cid; ipfs refs $cid | tail -1'))
+    const [first = '', firstChunk = '', lastChunk = ''] =
+      (await kubo.sh("cid=$(seq 300000 | ipfs add -Q); echo $cid; ipfs refs $cid | sed -n '1p;$p'"))
         .split('\n')
     const peer = await startPeer({ name: 'server', ipfs: kubo.ports.api })
     await peer.client.pin(first)
@@ -220,8 +355,10 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect(await pinswarm(peer, 'import-kubo', '--switch')).toMatchObject(failure(`${later}: block`))
     expect(await usesKubo()).toBe(true)
     await writeFile(file, bytes)
+    await flipBit(peer.folder, '\n299999\n')
     expect(await pinswarm(viaSpy, 'import-kubo', '--switch')).toMatchObject({ code: 0 })
-    expect([await usesKubo(), spy.urls.filter((url) => url.includes(first))]).toEqual([false, []])
+    expect(spy.urls.filter((url) => url.includes(lastChunk))).toHaveLength(1)
+    expect([await usesKubo(), spy.urls.filter((url) => url.includes(firstChunk))]).toEqual([false, []])
     const document = JSON.parse(await readFile(join(peer.folder, 'service.json'), 'utf8')) as JsonObject
     expect(readConfig(document, { CLUSTER_HELIA_NETWORK: 'public' }, { peername: '' }).config.ipfsConnector)
       .toMatchObject({ helia: { network: 'public', serve: 'shared' } })

@@ -1,8 +1,12 @@
 /** Uploads the pins of a kubo to a cluster, and checks that the cluster has them. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { editingApi, maxRepaired } from '../../../../src/api/definitions/editing.ts'
+import { isRouteUnavailable } from '../../../../src/api/errors.ts'
 import { globalPinInfoFromJson } from '../../../../src/api/json/status.ts'
 import { Channel } from '../../../../src/base/async/bounded-queue.ts'
 import { type AbortOptions, systemClock } from '../../../../src/base/component.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { machineName } from '../../../../src/cluster/members/machine-name.ts'
 import { walkPin } from '../../../../src/features/backup/archive.ts'
 import { SmallFileRestore } from '../../../../src/features/backup/restore-small.ts'
 import { inlineBlock } from '../../../../src/model/blocks/block.ts'
@@ -13,7 +17,6 @@ import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import type { CtlContext } from '../command.ts'
 import type { ImportRun } from './import-run.ts'
-import type { KuboSource } from './kubo-source.ts'
 
 /** The bytes of blocks that one upload reads ahead. */
 const readAhead = 2 << 20
@@ -54,12 +57,44 @@ export async function withoutCopy (
   return lacking
 }
 
+/**
+ * Has the holders hash their copies of these pins, and returns the pins whose copies are all intact. A server of an
+ * earlier release confirms none. The pins are then uploaded again, and a holder compares each block that it receives.
+ */
+export async function intactPins (
+  { client, signal }: CtlContext,
+  { progress }: ImportRun,
+  pins: readonly Pin[]
+): Promise<readonly Pin[]> {
+  const api = clientOf(editingApi, client, { signal })
+  const [hashed, doubted] = [new Set<string | undefined>(), new Set<string | undefined>()]
+  const show = (): void =>
+    progress.update(`Hashing the copies in the cluster: ${formatCount(hashed.size)} of ${plural(pins.length, 'pin')}`)
+  try {
+    for (let at = 0; at < pins.length; at += maxRepaired) {
+      const cids = pins.slice(at, at + maxRepaired).map(({ cid }) => cid.toString())
+      show()
+      for await (const { cid, state, peer, name } of api.repairCopies({ body: { cids, hash: true } })) {
+        if (state === 'hashed') hashed.add(cid)
+        else doubted.add(cid)
+        if (state === 'damaged') {
+          progress.warn(`${cid}: the copy on ${machineName(peer, name)} is damaged, and will be repaired from kubo`)
+        }
+        show()
+      }
+    }
+  } catch (error) {
+    if (!isRouteUnavailable(error)) throw error
+  }
+  return pins.filter(({ cid }) => hashed.has(cid.toString()) && !doubted.has(cid.toString()))
+}
+
 /** Yields the blocks of a pin, the root first. */
-async function* blocksOf (kubo: KuboSource, pin: Pin, options: AbortOptions): AsyncGenerator<Block> {
+async function* blocksOf (run: ImportRun, pin: Pin, options: AbortOptions): AsyncGenerator<Block> {
   const blocks = new Channel<Block>(readAhead, ({ bytes }) => bytes.length)
   walkPin(pin, async (cid, abort) => {
     if (blocks.ended) throw new Error('the upload has ended')
-    const bytes = await kubo.block(cid, abort)
+    const bytes = await run.block(cid, abort)
     if (inlineBlock(cid) === undefined) await blocks.push({ cid, bytes })
     return bytes
   }, options).then(() => blocks.end(), (error: unknown) => blocks.end(error))
@@ -74,7 +109,7 @@ async function uploadSmall ({ client, signal }: CtlContext, run: ImportRun, pins
     const batch = pins.slice(done, done + batchSize)
     const measures = new Map(batch.map((pin) => [pin.cid, run.measures.get(pin)]))
     const uploaded = await new SmallFileRestore(
-      { stat: (cid) => measures.get(cid), get: async (cid) => await run.kubo.block(cid, { signal }) },
+      { stat: (cid) => measures.get(cid), get: async (cid) => await run.block(cid, { signal }) },
       remoteCluster(client, signal)
     ).restore(batch)
     left.push(...batch.filter((pin) => !uploaded.has(pin)))
@@ -90,7 +125,7 @@ export async function upload (context: CtlContext, run: ImportRun, pins: readonl
   )
   await run.each('Copying', [...await uploadSmall(context, run, small), ...large], async (pin, options) => {
     const target = remoteCluster(context.client, options.signal)
-    await target.pinImport({ pin, size: run.measures.get(pin)?.size ?? 0, blocks: blocksOf(run.kubo, pin, options) })
+    await target.pinImport({ pin, size: run.measures.get(pin)?.size ?? 0, blocks: blocksOf(run, pin, options) })
   })
 }
 

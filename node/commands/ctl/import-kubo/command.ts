@@ -11,15 +11,25 @@ function refuse ({ flags: values }: ImportContext, flags: Flags, reason: string)
 export const importKubo = command({
   description:
     `Copies the pins of a kubo into the cluster, with their names, and its MFS as a published name. kubo must be running,
-and can be offline. It is never changed. Each block is verified, and the exit code is 0 only if every pin is complete and safe. An
-interrupted run continues when you repeat it. Imported content is private unless you pass --share.
+and can be offline. It is never changed, and fetches nothing. Imported content is private unless you pass --share.
+
+You can repeat the command. It has the existing copies hashed, and copies only what is missing or damaged. Of an
+incomplete MFS, it stores the complete files and folders. Without --force, it replaces neither a version that it did not
+write, nor a complete version with a partial one.
+
+The output ends with what only kubo still has. Exit code 0 means that kubo's repository can be deleted: all pins and the
+MFS are hashed and safe, and no IPNS key remains to be exported. Unpinned data is reported, but is not copied and does
+not change the exit code. Exit code 1 means that a pin, all or part of the MFS, or a key is only in kubo, or that a step
+failed. Exit code 4 means that everything was copied, but has too few copies. With --dry-run, --prepare or --switch, exit
+code 0 never means that the repository can be deleted.
 
 With --prepare and --switch, moves a server of a cluster from its kubo to the embedded store, and does not change the
 cluster's files. Run it on that machine, which may still run Go IPFS Cluster: first with --prepare, and then, after you
 have stopped the server, with --switch.`,
   examples: [
-    ['import-kubo', 'copy the content of the kubo on this machine'],
-    ['import-kubo --share --api /ip4/10.0.0.5/tcp/5001', 'copy that of another machine, and keep it public'],
+    ['import-kubo --dry-run', 'see what the kubo on this machine has'],
+    ['import-kubo', 'copy its content'],
+    ['import-kubo --share --api 10.0.0.5:5001', 'copy that of another machine, and keep it public'],
     ['import-kubo --prepare --storage-limit 2TB', 'fill the embedded store of a server that uses kubo'],
     ['import-kubo --switch --storage-limit 2TB', 'finish that move']
   ],

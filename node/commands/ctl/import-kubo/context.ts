@@ -26,11 +26,16 @@ const storageLimit: Flag<number | undefined> = {
 
 /** The flags that apply only when the pins are added to a cluster. */
 export const clusterFlags = {
-  api: text('address', `kubo's API (default: that of the repository in $IPFS_PATH or ~/.ipfs, or else port 5001)`),
+  api: text(
+    'address',
+    `kubo's API, as a URL, HOST:PORT, a multiaddr or the path of a Unix socket (default: that of the repository in $IPFS_PATH or ~/.ipfs, or else port 5001)`
+  ),
   share: toggle('make every pin of kubo, and its MFS, public'),
   copies: pinFlags.copies,
   mfsName: optional('name', "the name for kubo's MFS (default: kubo-mfs- and the end of kubo's ID)"),
-  noMfs: toggle("leave out kubo's MFS")
+  noMfs: toggle("leave out kubo's MFS; the exit code is then 1, unless the MFS is empty"),
+  keysExported: toggle('confirm that you have exported the IPNS keys of kubo that you need'),
+  dryRun: toggle('read kubo, report what would be copied and what would not, and change nothing')
 } as const
 
 /** The flags that apply only when a server switches to the embedded store. */
@@ -44,7 +49,9 @@ export const storeFlags = {
 export const importFlags = {
   ...clusterFlags,
   ...storeFlags,
-  force: toggle('skip the check of the free space. With --switch, also switch if some pins are incomplete')
+  force: toggle(
+    "skip the check of the free space, and let kubo's MFS replace any version of its name. With --switch, also switch if some pins are incomplete"
+  )
 } as const
 
 export type ImportContext = CommandContext<typeof importFlags>

@@ -1,4 +1,5 @@
 /** The steps that both kinds of import share: working through the pins, and checking the free space. */
+import type { CID } from 'multiformats/cid'
 import { mapConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { abortWith } from '../../../../src/base/async/signals.ts'
 import type { AbortOptions } from '../../../../src/base/component.ts'
@@ -7,7 +8,8 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { dagSize } from '../../../../src/content/ipfs/dag/dag-size.ts'
 import { entryLinks } from '../../../../src/content/ipfs/dag/entry-walk.ts'
 import { IncompleteFileError, walkPin } from '../../../../src/features/backup/archive.ts'
-import { isLeaf, mayHaveLinks } from '../../../../src/model/blocks/block.ts'
+import { blockKey, isLeaf, mayHaveLinks } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { UsageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
@@ -29,22 +31,37 @@ export interface Space {
   /** The most bytes that kubo can still have to supply. */
   readonly bound: number
   readonly remedy: string
+  /** Names another effect of `--force`. */
+  readonly caveat?: string
 }
 
 const concurrency = 16
 
 export class ImportRun {
-  /** The pins for which a step has failed. Later steps skip them. */
-  readonly failed = new Set<Pin>()
+  /** The pins for which a step has failed, with the reasons. Later steps skip them. */
+  readonly failed = new Map<Pin, string>()
+  /** The pins that the cluster reported as complete before their copies were hashed. */
+  readonly stored = new Set<Pin>()
   readonly measures = new Map<Pin, Measure>()
   readonly kubo: KuboSource
   readonly progress: Progress
   readonly #signal: AbortSignal
+  readonly #built = new Map<string, Uint8Array>()
 
   constructor (kubo: KuboSource, progress: Progress, signal: AbortSignal) {
     this.kubo = kubo
     this.progress = progress
     this.#signal = signal
+  }
+
+  /** Adds a block that kubo does not have, such as a folder without its incomplete entries. */
+  addBlock ({ cid, bytes }: Block): void {
+    this.#built.set(blockKey(cid), bytes)
+  }
+
+  /** Returns a block that was added, or else reads it from kubo. */
+  async block (cid: CID, options: AbortOptions): Promise<Uint8Array> {
+    return this.#built.get(blockKey(cid)) ?? await this.kubo.block(cid, options)
   }
 
   /** Runs `work` for each pin that has not failed. An IncompleteFileError fails its pin, and any other error the run. */
@@ -78,7 +95,7 @@ export class ImportRun {
   }
 
   fail (pin: Pin, reason: string): void {
-    this.failed.add(pin)
+    this.failed.set(pin, reason)
     this.progress.warn(printable(`${pin.cid}${pin.name === '' ? '' : ` (${pin.name})`}: ${reason}`))
   }
 
@@ -86,17 +103,18 @@ export class ImportRun {
   async measure (pins: readonly Pin[]): Promise<void> {
     await this.each('Measuring', pins, async (pin, options) => {
       const { cid, maxDepth } = pin
-      const bytes = await this.kubo.block(cid, options)
+      const bytes = await this.block(cid, options)
       const hasLinks = maxDepth !== 0 && !isLeaf({ cid, bytes })
-      const size = hasLinks ? dagSize(cid, bytes) ?? await this.#sizeOf(pin, options) : bytes.length
+      const size = hasLinks ? dagSize(cid, bytes) ?? await this.read(pin, options) : bytes.length
       this.measures.set(pin, { size, hasLinks, hasEntries: hasLinks && entryLinks(cid, bytes).length > 0 })
     })
   }
 
-  async #sizeOf (pin: Pin, options: AbortOptions): Promise<number> {
+  /** Reads and hashes all blocks of a pin, and returns their size. */
+  async read (pin: Pin, options: AbortOptions): Promise<number> {
     let size = 0
     await walkPin(pin, async (cid, abort) => {
-      const bytes = await this.kubo.block(cid, abort)
+      const bytes = await this.block(cid, abort)
       size += bytes.length
       return bytes
     }, options)
@@ -104,12 +122,13 @@ export class ImportRun {
   }
 
   /** Throws if the measured pins may not fit. Pins can share blocks, so the sum of their sizes is an upper bound. */
-  requireSpace (pins: readonly Pin[], { free, bound, remedy }: Space): void {
+  requireSpace (pins: readonly Pin[], { free, bound, remedy, caveat }: Space): void {
     const needed = Math.min(bound, pins.reduce((sum, pin) => sum + (this.measures.get(pin)?.size ?? 0), 0))
     if (needed <= free) return
     throw new UsageError(
       `the pins need up to ${humanBytes(needed)}, but only ${humanBytes(free)} are free. ${remedy}. `
         + 'If they share much of their content, or some of it is stored already, --force skips this check'
+        + (caveat === undefined ? '' : `. ${caveat}`)
     )
   }
 

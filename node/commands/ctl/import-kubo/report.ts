@@ -13,6 +13,8 @@ import { PartlyFailedError } from '../many.ts'
 import { requireSafe } from '../verdict.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
+import { leftoverJson, type Leftovers, leftoverText, obstacles } from './leftovers.ts'
+import type { StoredMfs } from './mfs-publish.ts'
 
 const publicSettings = '"network": "public", "serve": "shared" and "announce": true in ipfs_connector.helia'
 const entriesNote = 'kubo also announced the files inside folders. If you have given out their own CIDs, '
@@ -20,8 +22,8 @@ const entriesNote = 'kubo also announced the files inside folders. If you have g
 
 export interface ClusterImport {
   readonly counts: Readonly<Record<'pins' | 'copied' | 'existing' | 'failed' | 'shared', number>>
-  readonly storedMfs: { readonly name: string, readonly isShared: boolean, readonly version: string } | undefined
-  readonly hasMfsFailed: boolean
+  readonly storedMfs: StoredMfs | undefined
+  readonly left: Leftovers
   /** The cluster's pins for the CIDs that kubo has pinned. */
   readonly clusterPins: readonly Pin[]
   /** The number of imported pins and names that are not shared. */
@@ -85,6 +87,7 @@ const switchNotes = ({ program }: ImportContext, isGoPeer: boolean): readonly st
       + 'only machine, export and import the pinset instead, as "Migrate from Go" in the manual describes.'
     : 'Start the server.',
   `To add kubo's MFS and the pins that are not in the pinset, run \`${program} import-kubo\` once it has synced.`,
+  "Keep kubo's repository until that command exits with 0. It also lists kubo's IPNS keys and unpinned data.",
   'Unlike kubo, the embedded store is private. To keep links to its content working, add --share to that command.'
 ]
 
@@ -114,31 +117,79 @@ function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void 
   )
 }
 
+/** Waits until the imported content is safe. Returns false if the server cannot tell, or the error for too few copies. */
+async function safetyOf (
+  context: ImportContext,
+  { clusterPins, storedMfs }: ClusterImport
+): Promise<boolean | DamageError> {
+  const cids = [
+    ...clusterPins.map(({ cid }) => cid.toString()),
+    ...storedMfs?.version === undefined ? [] : [storedMfs.version]
+  ]
+  try {
+    const isSafe = await requireSafe(context, cids)
+    if (!isSafe) requireCopies(context, clusterPins)
+    return isSafe
+  } catch (error) {
+    if (error instanceof DamageError) return error
+    throw error
+  }
+}
+
+function mfsNote ({ flags }: ImportContext, { name, isShared, olderVersion }: StoredMfs, { paths }: Leftovers): string {
+  const subject = paths.length === 0 ? "kubo's MFS" : "The complete part of kubo's MFS"
+  if (olderVersion === undefined) {
+    return `${subject} ${flags.dryRun ? 'would be' : 'is'} stored as ${name} (${isShared ? 'public' : 'private'}).`
+  }
+  return `${subject} is stored as ${name}@${olderVersion}. The name has changed since, and keeps its current version.`
+}
+
+function summary (context: ImportContext, { counts, storedMfs, left }: ClusterImport): string {
+  const [{ program, flags }, { copied, existing, shared }] = [context, counts]
+  return wrapped(
+    `${flags.dryRun ? 'Would copy' : 'Copied'} ${plural(copied, 'pin')} from kubo.`,
+    ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
+    ...shared === 0 ? [] : [`Made ${plural(shared, 'pin')} public. \`${program} share\` lists them.`],
+    ...flags.share && flags.dryRun ? ['All pins of kubo would become public.'] : [],
+    ...storedMfs === undefined ? [] : [mfsNote(context, storedMfs, left)]
+  )
+}
+
 export async function reportClusterImport (
   context: ImportContext,
   run: ImportRun,
   result: ClusterImport
 ): Promise<void> {
-  const { client, program, signal, out, err } = context
-  const { counts, counts: { copied, existing, shared }, storedMfs, clusterPins } = result
+  const { client, flags, signal, out, err } = context
+  const { counts, storedMfs, clusterPins, left } = result
   const info = await clientOf(sharingApi, client, { signal }).sharing()
   run.progress.clear()
-  await out.value({ ...counts, mfs: storedMfs?.name ?? null }, () =>
-    wrapped(
-      `Copied ${plural(copied, 'pin')} from kubo.`,
-      ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
-      ...shared === 0 ? [] : [`Made ${plural(shared, 'pin')} public. \`${program} share\` lists them.`],
-      ...storedMfs === undefined
-        ? []
-        : [`kubo's MFS is stored as ${storedMfs.name} (${storedMfs.isShared ? 'public' : 'private'}).`]
-    ))
-  err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, info, result)))
-  requireComplete(run, result.hasMfsFailed ? 'To leave out the MFS, pass --no-mfs' : '')
-  const stored = [
-    ...clusterPins.map(({ cid }) => cid.toString()),
-    ...storedMfs === undefined ? [] : [storedMfs.version]
-  ]
-  if (!await requireSafe(context, stored)) requireCopies(context, clusterPins)
+  await out.value(
+    { ...counts, mfs: storedMfs?.name ?? null, dry_run: flags.dryRun, only_in_kubo: leftoverJson(left) },
+    () => summary(context, result)
+  )
+  if (!flags.dryRun) err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, info, result)))
+  const safety = !flags.dryRun && run.failed.size === 0 && await safetyOf(context, result)
+  const shortage = safety instanceof DamageError ? safety : undefined
+  err(leftoverText(context, left, storedMfs))
+  if (flags.dryRun) err(wrapped("This was a dry run, and nothing was copied. Keep kubo's repository."))
+  const remaining = obstacles(context, left)
+  if (remaining !== undefined) {
+    if (shortage !== undefined) err(wrapped(`warning: ${shortage.message}.`))
+    throw new PartlyFailedError(
+      `the import ${
+        flags.dryRun ? 'would leave' : 'has left'
+      } ${remaining} in kubo only. Keep kubo's repository, unless you can do without what is listed above`
+    )
+  }
+  requireComplete(run)
+  if (shortage !== undefined) throw shortage
+  if (flags.dryRun) return
+  err(wrapped(
+    safety === true
+      ? "kubo's pins and MFS are hashed and safe in the cluster. You can delete its repository."
+      : "kubo's pins and MFS are hashed and stored. Keep its repository until `pinswarm ls` shows them as safe."
+  ))
 }
 
 export async function reportStoreImport (

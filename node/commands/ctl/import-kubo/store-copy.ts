@@ -2,7 +2,7 @@
 import { type AbortOptions, asError } from '../../../../src/base/component.ts'
 import type { HeliaConfig } from '../../../../src/config/sections/helia.ts'
 import { checkDag } from '../../../../src/content/ipfs/dag/check-dag.ts'
-import { existenceReader, linksOnly, localBlock } from '../../../../src/content/ipfs/embedded/block-storage.ts'
+import { localBlock } from '../../../../src/content/ipfs/embedded/block-storage.ts'
 import { PinRecords } from '../../../../src/content/ipfs/embedded/pins/pin-records.ts'
 import { walkPin } from '../../../../src/features/backup/archive.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
@@ -38,7 +38,7 @@ export async function openTarget (
   })
 }
 
-/** Copies the pins that the store lacks. Returns the number of pins that were copied. */
+/** Copies the pins of which the store has no intact copy. Returns the number of pins that were copied. */
 export async function fillStore (
   run: ImportRun,
   { blocks, records: database }: OpenStore,
@@ -48,10 +48,12 @@ export async function fillStore (
 ): Promise<number> {
   const records = new PinRecords(database)
   const missing: Pin[] = []
-  await run.each('Checking the store', pins, async (pin, options) => {
+  await run.each('Hashing the store', pins, async (pin, options) => {
     const { maxDepth, fault } = await records.get(pin.cid)
     const isRecorded = maxDepth === pin.maxDepth && fault === undefined
-    if (!isRecorded || await checkDag(pin, existenceReader(linksOnly(blocks)), options) !== undefined) missing.push(pin)
+    if (!isRecorded || await checkDag(pin, { get: async (cid) => await blocks.get(cid) }, options) !== undefined) {
+      missing.push(pin)
+    }
   })
   await run.measure(missing)
   const [stored, onDisk = Infinity] = [Number(await blocks.size()), await blocks.diskFree()]

@@ -1,5 +1,5 @@
 /** Adds the pins of a kubo to a running cluster, and its MFS as a published name. */
-import { multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
@@ -9,7 +9,7 @@ import { metricFromJson } from '../../../../src/api/json/metric.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import type { Settings } from '../../../../src/config/settings/types.ts'
 import { depthConflict } from '../../../../src/features/backup/archive.ts'
-import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { belongsToName } from '../../../../src/model/pin/versions.ts'
 import { readIfExists } from '../../../system/files.ts'
@@ -17,24 +17,23 @@ import { hasFileList, rethrow, stillReceiving } from '../backup/remote-cluster.t
 import { UsageError } from '../command.ts'
 import { explainUnsupported } from '../editing.ts'
 import { repairCopies } from '../repair-copies.ts'
-import { existingPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
+import { apiOrigin } from './api-address.ts'
+import { existingPins, intactPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import type { KuboAccess, KuboInfo } from './kubo-source.ts'
-import { planMfs, publishMfs } from './mfs.ts'
+import type { Leftovers } from './leftovers.ts'
+import { planMfs } from './mfs-plan.ts'
+import { publishMfs } from './mfs-publish.ts'
 import { type ClusterImport, reportClusterImport } from './report.ts'
 
 /** Finds kubo's API as the `ipfs` program does. */
 async function kuboAccess ({ flags, environment }: ImportContext): Promise<KuboAccess> {
   const repository = environment['IPFS_PATH'] || join(environment['HOME'] ?? homedir(), '.ipfs')
   const saved = await readIfExists(join(repository, 'api')).catch(() => undefined)
-  const text = flags.api || saved?.trim() || '/ip4/127.0.0.1/tcp/5001'
+  const address = flags.api || saved?.trim() || '/ip4/127.0.0.1/tcp/5001'
   const remedy = `Check that kubo is running. Give its address with --api, and any AuthSecret in $${secretVariable}`
-  try {
-    return { address: multiaddr(text), secret: environment[secretVariable] ?? '', remedy }
-  } catch (cause) {
-    throw new UsageError(`the address of kubo's API must look like /ip4/127.0.0.1/tcp/5001, not ${text}`, { cause })
-  }
+  return { origin: apiOrigin(address), address, secret: environment[secretVariable] ?? '', remedy }
 }
 
 /** Returns the settings of the contacted server. Throws if it cannot take an import. */
@@ -65,7 +64,7 @@ const conflictOf = (pin: Pin, existing: Pin): string | undefined =>
     ? 'the cluster has it as a sharded file, whose copies this command cannot check. Remove that pin'
     : depthConflict(pin, existing)
 
-/** Returns the pins of which the cluster has no complete copy. */
+/** Returns the pins of which the cluster has no complete copy, or a damaged one. A dry run hashes no copy. */
 async function missingPins (context: ImportContext, run: ImportRun, pins: readonly Pin[]): Promise<readonly Pin[]> {
   const existing = await existingPins(context, pins)
   const known = pins.filter((pin) => {
@@ -75,7 +74,10 @@ async function missingPins (context: ImportContext, run: ImportRun, pins: readon
     return found !== undefined
   })
   const lacking = await withoutCopy(context, known)
-  return pins.filter((pin) => !run.failed.has(pin) && (lacking.has(pin) || !existing.has(pin.cid.toString())))
+  const stored = known.filter((pin) => !run.failed.has(pin) && !lacking.has(pin))
+  for (const pin of stored) run.stored.add(pin)
+  const intact = new Set(context.flags.dryRun ? stored : await intactPins(context, run, stored))
+  return pins.filter((pin) => !run.failed.has(pin) && !intact.has(pin))
 }
 
 async function copy (
@@ -87,7 +89,15 @@ async function copy (
 ): Promise<void> {
   await run.measure(pins)
   const remedy = `Free disk space, or raise the limit with \`${context.program} settings set storage-limit=SIZE\``
-  if (!context.flags.force) run.requireSpace(pins, { free: await freeSpace(context, settings), bound: size, remedy })
+  const caveat = "It also lets kubo's MFS replace your own changes to its name"
+  // The repair of a copy needs space only for its damaged blocks.
+  const lacking = pins.filter((pin) => !run.stored.has(pin))
+  if (!context.flags.force) {
+    run.requireSpace(lacking, { free: await freeSpace(context, settings), bound: size, remedy, caveat })
+  }
+  if (context.flags.dryRun) {
+    return await run.each('Reading', pins, async (pin, options) => void await run.read(pin, options))
+  }
   await upload(context, run, pins)
   run.progress.clear()
   await repairCopies(context, pins.filter((pin) => !run.failed.has(pin)).map(({ cid }) => cid.toString()))
@@ -107,27 +117,54 @@ async function shareAll ({ client }: ImportContext, run: ImportRun, pins: readon
   return count
 }
 
+const leftPin = ({ cid, name }: Pin, reason: string) => ({ cid: cid.toString(), name, reason })
+
+/** Returns what kubo has gained since it was listed. An import can take hours. */
+async function changesSince (
+  { kubo }: ImportRun,
+  root: CID,
+  pins: readonly Pin[]
+): Promise<Pick<Leftovers, 'pins' | 'mfs'>> {
+  const keyOf = ({ cid, maxDepth }: Pin): string => `${cid}/${maxDepth}`
+  const listed = new Set(pins.map(keyOf))
+  return {
+    pins: (await kubo.pins()).filter((pin) => !listed.has(keyOf(pin))).map((pin) =>
+      leftPin(pin, 'it was pinned during the import')
+    ),
+    mfs: root.equals(await kubo.mfsRoot()) ? undefined : 'it has changed during the import. Repeat the import'
+  }
+}
+
 async function importAll (context: ImportContext, run: ImportRun, settings: Settings): Promise<ClusterImport> {
   const { flags } = context
-  const kubo = await run.kubo.info()
+  const [kubo, keys] = [await run.kubo.info(), await run.kubo.keys()]
   const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
-  const mfs = flags.noMfs ? undefined : await planMfs(context, run, kubo.id, pins)
-  const missing = await missingPins(context, run, pins)
-  await copy(context, run, [...missing, ...await missingPins(context, run, mfs?.extraPins ?? [])], kubo, settings)
-  const countFailed = (some: readonly Pin[]): number => some.filter((pin) => run.failed.has(pin)).length
-  const [copied, failed] = [missing.length - countFailed(missing), countFailed(pins)]
+  const root = await run.kubo.mfsRoot()
+  const plan = await planMfs(context, run, { root, id: kubo.id, keys, pins })
+  const wanted = [...new Set([...pins, ...plan.step === undefined ? [] : [plan.step.pin]])]
+  const missing = new Set(await missingPins(context, run, wanted))
+  await copy(context, run, [...missing], kubo, settings)
+  const failures = pins.flatMap((pin) => {
+    const reason = run.failed.get(pin)
+    return reason === undefined ? [] : leftPin(pin, reason)
+  })
+  const copied = pins.filter((pin) => missing.has(pin) && !run.failed.has(pin)).length
 
-  const storedMfs = mfs && await publishMfs(context, run, mfs)
+  const mfs = await publishMfs(context, run, plan)
   const inCluster = await existingPins(context, pins)
   const unshared = pins.filter(({ cid }) => isPrivate(inCluster.get(cid.toString())))
-  const shared = flags.share ? await shareAll(context, run, unshared) : 0
+  const shared = flags.share && !flags.dryRun ? await shareAll(context, run, unshared) : 0
+  run.progress.update("Measuring kubo's unpinned data")
+  const unpinnedBytes = await run.kubo.otherBytes([...pins.filter((pin) => !missing.has(pin)), pinWith(root)])
+  const failed = failures.length
+  const changes = await changesSince(run, root, pins)
   return {
     counts: { pins: pins.length, copied, existing: pins.length - copied - failed, failed, shared },
-    storedMfs,
-    hasMfsFailed: mfs !== undefined && storedMfs === undefined,
+    storedMfs: mfs.stored,
+    left: { pins: [...failures, ...changes.pins], mfs: mfs.left ?? changes.mfs, paths: plan.gaps, keys, unpinnedBytes },
     clusterPins: [...inCluster.values()],
-    privateCount: unshared.length - shared + Number(storedMfs?.isShared === false),
-    hasFolders: mfs !== undefined || run.mayHaveFolders(pins)
+    privateCount: unshared.length - shared + Number(mfs.stored?.isShared === false),
+    hasFolders: mfs.stored !== undefined || run.mayHaveFolders(pins)
   }
 }
 

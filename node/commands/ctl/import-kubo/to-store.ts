@@ -8,6 +8,7 @@ import { configText } from '../../../../src/config/encode.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
 import { newStoreKeys } from '../../../../src/config/sections/helia.ts'
 import { sourceOf } from '../../../../src/config/source.ts'
+import { originOf } from '../../../../src/content/ipfs/kubo/kubo.ts'
 import { defaultFolder, type Folder, folderAt, type Loaded, loadFolder } from '../../../folder/folder.ts'
 import { findForeign } from '../../../folder/foreign-store.ts'
 import { isLockTaken, lockFolder, whileHolding } from '../../../folder/lock.ts'
@@ -70,7 +71,7 @@ async function importInto (context: ImportContext, folder: Folder): Promise<void
   }
   const { nodeMultiaddress: address, nodeAuthorization: secret } = ipfs.ipfshttp
   const remedy = 'Check that kubo is running, and the section ipfs_connector.ipfshttp'
-  await withKubo(context, { address, secret, remedy }, async (run) => {
+  await withKubo(context, { origin: originOf(address), address: address.toString(), secret, remedy }, async (run) => {
     await reportStoreImport(context, run, await copyAndSwitch(context, run, folder, loaded))
   })
 }

@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { base64pad } from 'multiformats/bases/base64'
 import { CID } from 'multiformats/cid'
+import { canonicalKey } from '../../../base/encoding/ipns-key.ts'
 import { isAmount } from '../../../base/encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../../../base/encoding/parse-address.ts'
 import { DecodeError, InvalidValueError } from '../../../base/errors.ts'
@@ -100,6 +101,27 @@ export const decodePinName = (value: unknown): string => field(value, 'Name') ==
 
 /** Returns the CID in a response of `files/stat`. */
 export const decodeFilesStat = (value: unknown): CID => cidFrom(text(value, 'Hash'))
+
+/** Returns the names and the IPNS addresses in a response of `key/list`. It always has at least the key `self`. */
+export function decodeKeyList (value: unknown): ReadonlyArray<{ readonly name: string, readonly id: string }> {
+  const keys = list(value, 'Keys').map((key) => {
+    const id = canonicalKey(text(key, 'Id'))
+    if (id === undefined) throw new DecodeError('IPFS response contains an invalid key ID')
+    return { name: text(key, 'Name'), id }
+  })
+  if (keys.length === 0) throw new DecodeError('IPFS response has no valid Keys field')
+  return keys
+}
+
+/** Returns the path in a response of `name/resolve`. */
+export const decodeNamePath = (value: unknown): string => text(value, 'Path')
+
+/** Returns the CID in one line of `refs` or `refs/local`, or undefined if the line reports an error. */
+export const decodeRef = (value: unknown): CID | undefined =>
+  text(value, 'Ref') === '' ? undefined : cidFrom(text(value, 'Ref'))
+
+/** Returns the size in a response of `block/stat`. */
+export const decodeBlockSize = (value: unknown): number => Number(bytesOf(value, 'Size'))
 
 /** Returns the pin key from one line of `pin/ls?stream=true`. */
 export const decodePinKey = (value: unknown): string => named('CID', () => textKey(text(value, 'Cid')))

@@ -1,0 +1,124 @@
+/** Describes what only kubo still has after an import, and how to take it over. */
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { isValidName } from '../../../../src/content/versions/syntax.ts'
+import { quoted } from '../../invocation.ts'
+import { humanBytes } from '../format/humanize.ts'
+import { wrapped } from '../format/table.ts'
+import type { Gap } from './complete-part.ts'
+import type { ImportContext } from './context.ts'
+import type { KuboKey } from './kubo-source.ts'
+import type { StoredMfs } from './mfs-publish.ts'
+
+export interface Leftovers {
+  readonly pins: ReadonlyArray<{ readonly cid: string, readonly name: string, readonly reason: string }>
+  /** The reason why the MFS is not stored. */
+  readonly mfs: string | undefined
+  /** The incomplete paths of the MFS. */
+  readonly paths: readonly Gap[]
+  /** All keys of kubo. Undefined if it refused to list them. */
+  readonly keys: readonly KuboKey[] | undefined
+  /** Undefined if kubo refused to list its blocks. */
+  readonly unpinnedBytes: number | undefined
+}
+
+/** The most pins, and the most paths, that the text lists. */
+const maxListed = 100
+/** The path of the empty folder, which `ipfs init` publishes under the key `self`. */
+const initialPath = '/ipfs/QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn'
+
+/** Returns true for a key that the user has created, or has published with. Every kubo has the key `self`. */
+const isInUse = ({ name, path = initialPath }: KuboKey): boolean => name !== 'self' || path !== initialPath
+
+/** Indents lines without wrapping them, so that paths and commands can be copied. */
+const indented = (lines: readonly string[]): string => lines.map((line) => `    ${printable(line)}\n`).join('')
+
+const listed = (lines: readonly string[]): string =>
+  indented(
+    lines.length <= maxListed
+      ? lines
+      : [...lines.slice(0, maxListed), `and ${formatCount(lines.length - maxListed)} more, which --enc json lists`]
+  )
+
+/** Describes a key, with the commands that move its address to a name. */
+function keyText ({ program }: ImportContext, { name, id, path }: KuboKey, mfs: StoredMfs | undefined): string {
+  // kubo exports its own key only after it has replaced it.
+  const exported = name === 'self' ? 'old-self' : name
+  const isMfs = mfs !== undefined && path === `/ipfs/${mfs.content}`
+  const target = quoted(isMfs ? mfs.name : isValidName(exported) ? exported : 'NAME')
+  const file = quoted(`${exported}.key`)
+  const record = path === undefined ? 'has no current record' : `points to ${isMfs ? 'the MFS' : path}`
+  return wrapped(`- The IPNS key ${name}. Its address /ipns/${id} ${record}. To take it over:`) + indented([
+    ...name === 'self' ? ['ipfs shutdown', `ipfs key rotate --oldkey ${exported}`] : [],
+    `ipfs key export ${quoted(exported)} --output ${file}`,
+    ...isMfs
+      ? []
+      : [
+        `${program} publish ${path?.startsWith('/ipfs/') === true ? quoted(path) : 'FOLDER'} --name ${target} --share`
+      ],
+    `${program} share ${target} --ipns-key ${file}`
+  ])
+}
+
+function keysText (context: ImportContext, { keys }: Leftovers, mfs: StoredMfs | undefined): string {
+  const confirm = context.flags.keysExported
+    ? []
+    : ['  When you have exported the keys that you need, repeat the import with --keys-exported.']
+  if (keys === undefined) {
+    return wrapped('- Any IPNS keys. kubo refused to list them, so check `ipfs key list`.', ...confirm)
+  }
+  const used = keys.filter(isInUse)
+  return used.length === 0 ? '' : used.map((key) => keyText(context, key, mfs)).join('') + wrapped(...confirm)
+}
+
+/** Returns the list with which the output of an import ends. */
+export function leftoverText (context: ImportContext, left: Leftovers, mfs: StoredMfs | undefined): string {
+  const { pins, paths, keys, unpinnedBytes } = left
+  const isSelfUnknown = keys?.some(({ name, path }) => name === 'self' && path === undefined) === true
+  const items = [
+    pins.length === 0 ? '' : wrapped(`- ${plural(pins.length, 'pin')}:`)
+      + listed(pins.map(({ cid, name, reason }) => `${cid}${name === '' ? '' : ` (${name})`}: ${reason}`)),
+    left.mfs === undefined ? '' : wrapped(`- Its MFS, because ${left.mfs}.`),
+    paths.length === 0 ? '' : wrapped(`- ${plural(paths.length, 'incomplete path')} in its MFS:`)
+      + listed(paths.map(({ path, cid, reason }) => `${path} (${cid}): ${reason}`)),
+    pins.length + paths.length === 0 ? '' : wrapped(
+      '  To fetch missing blocks, run `ipfs refs -r CID` while kubo is online. Or give up an entry with `ipfs pin rm` or '
+        + '`ipfs files rm -r`. Then repeat the import.'
+    ),
+    keysText(context, left, mfs),
+    unpinnedBytes === 0 ? '' : wrapped(
+      `- ${unpinnedBytes === undefined ? 'An unknown amount' : `About ${humanBytes(unpinnedBytes)}`} of unpinned data, `
+        + 'which `ipfs repo gc` would delete too. To keep some of it, pin it in kubo, and repeat the import.'
+    )
+  ].join('')
+  return `\n${items === '' ? '' : `Only kubo ${context.flags.dryRun ? 'would still have' : 'still has'}:\n${items}\n`}${
+    isSelfUnknown
+      ? wrapped(
+        "kubo's own key, self, has no current IPNS record. It matters only if you once ran `ipfs name publish` without "
+          + "--key. In that case, keep the file `config` of kubo's repository, which contains the key."
+      )
+      : ''
+  }`
+}
+
+/** Names the leftovers for which the repository must be kept. Returns undefined if there are none. */
+export function obstacles ({ flags }: ImportContext, { pins, mfs, paths, keys }: Leftovers): string | undefined {
+  const keyCount = keys?.filter(isInUse).length
+  const parts = [
+    ...pins.length === 0 ? [] : [plural(pins.length, 'pin')],
+    ...mfs !== undefined ? ['the MFS'] : paths.length === 0 ? [] : [`${plural(paths.length, 'path')} of the MFS`],
+    ...flags.keysExported || keyCount === 0
+      ? []
+      : [keyCount === undefined ? 'any IPNS keys' : plural(keyCount, 'IPNS key')]
+  ]
+  return parts.length === 0 ? undefined : new Intl.ListFormat('en').format(parts)
+}
+
+export const leftoverJson = ({ pins, mfs, paths, keys, unpinnedBytes }: Leftovers): JsonObject => ({
+  pins: pins.map((pin) => ({ ...pin })),
+  mfs: mfs ?? null,
+  mfs_paths: paths.map((gap) => ({ ...gap })),
+  keys: keys?.filter(isInUse).map(({ name, id, path }) => ({ name, id, path: path ?? null })) ?? null,
+  unpinned_bytes: unpinnedBytes ?? null
+})
