@@ -469,7 +469,11 @@ const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeVerifyLine,
   kubo.decodeRoutingValue,
   kubo.decodePinName,
-  kubo.decodeFilesStat
+  kubo.decodeFilesStat,
+  kubo.decodeKeyList,
+  kubo.decodeNamePath,
+  kubo.decodeRef,
+  kubo.decodeBlockSize
 ]
 /** Decodes any kubo response. The first byte selects the decoder. */
 const kuboResponse: Decoder = {
@@ -493,7 +497,11 @@ const kuboResponse: Decoder = {
       { Msg: 'block was corrupt' },
       { Extra: 'AQI=' },
       { Name: 'photos' },
-      { Hash: cid.toString() }
+      { Hash: cid.toString() },
+      { Keys: [{ Name: 'self', Id: peer.toString() }] },
+      { Path: `/ipfs/${cid.toString()}` },
+      { Ref: cid.toString(), Err: '' },
+      { Size: 5 }
     ].map((response, index) => Uint8Array.of(index, ...encoder.encode(JSON.stringify(response)))),
   decode: (bytes) => {
     const value: unknown = parseJson(textDecoder.decode(bytes.subarray(1)))
