@@ -39,7 +39,7 @@ export async function confirmChange (state: NameState, question: Confirmation): 
  */
 function stillApplies ({ seen, source }: Change, latest: NameState | undefined): boolean {
   if (seen === undefined || latest === undefined) return seen === latest
-  const isAddition = source.kind === 'edit' && source.remove === undefined
+  const isAddition = source.kind === 'edit' && source.remove === undefined && source.move === undefined
   return (isAddition || latest.current.cid === seen.current.cid)
     && (seen.current.shared || !latest.current.shared)
     && latest.conflicts.every(({ cid }) => seen.conflicts.some((known) => known.cid === cid))

@@ -111,6 +111,40 @@ for (const mode of ['server', 'tab']) {
     await expect.poll(async () => await names.get('notes')).toEqual(before)
     expect(errors).toEqual([])
   })
+
+  test(`creates a folder, and renames and moves files in the dashboard of a ${mode}`, async ({ page, cluster }) => {
+    const node = await cluster.peer('node')
+    const { names, publish } = apiOf(node)
+    await publish(['a.txt', 'b.txt', 'old/a.txt'])
+    await page.goto(`${node.base}/webui/#${mode === 'tab' ? await cluster.link([node]) : ''}`)
+    if (mode === 'tab') await click(page, 'Join')
+    await isLive(page)
+    await goTo(page, 'Files')
+    await rowOf(page, 'notes').getByRole('link').click()
+    const dialog = page.getByRole('dialog')
+    await click(page, 'New folder')
+    await dialog.getByLabel('Name').fill('2026')
+    await answer(page, 'New folder', 'Create')
+    await expect(entriesOf(page)).toHaveText(['2026', 'old', 'a.txt', 'b.txt'])
+
+    await click(page, 'Rename or move a.txt')
+    await click(dialog, 'old')
+    await expect(dialog.getByRole('alert')).toHaveText('This folder already has “a.txt”.')
+    await expect(dialog.getByRole('button', { name: 'Move here' })).toBeDisabled()
+    await click(dialog, 'Parent folder')
+    await expectAccessible(page)
+    await click(dialog, '2026')
+    await answer(page, 'notes / 2026', 'Move here')
+    await expect(entriesOf(page)).toHaveText(['2026', 'old', 'b.txt'])
+
+    await entriesOf(page).last().click()
+    await click(page, 'Rename or move…')
+    await dialog.getByLabel('Name').fill('c.txt')
+    await answer(page, 'b.txt', 'Rename')
+    await expect(page).toHaveURL(/path=c\.txt$/)
+    await expect(page.getByRole('region', { name: 'Text of' })).toHaveText('b.txt')
+    expect((await names.get('notes'))?.versions).toHaveLength(4)
+  })
 }
 
 test('asks before a change resolves a conflict or becomes public', async ({ page, cluster }) => {

@@ -22,6 +22,7 @@ const paths = {
   down: 'M5 8l5 5 5-5',
   recover: 'M4 10a6 6 0 1 1 1.8 4.3M4 15.5V11h4.5',
   trash: 'M4 6h12M8 6V4h4v2M6 6l.7 10.5h6.6L14 6M8.5 9v5M11.5 9v5',
+  edit: 'M3.5 16.5l.8-3.6 9-9 2.8 2.8-9 9ZM11.3 5.9l2.8 2.8',
   download: 'M10 3v9.5M6 9l4 4 4-4M4 16.5h12',
   upload: 'M10 13.5V4M6 7.5l4-4 4 4M4 16.5h12',
   open: 'M8 4H4v12h12v-4M11 4h5v5M16 4l-7 7',

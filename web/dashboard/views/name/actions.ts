@@ -26,7 +26,7 @@ const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', tim
 export const dateOf = (version: NameVersion): string => dateFormat.format(timeOfVersion(version))
 
 /** Waits for `work` and then shows `href`, unless the user has gone to another page in the meantime. */
-async function thenShow (href: string, work: Promise<void>): Promise<void> {
+export async function thenShow (href: string, work: Promise<void>): Promise<void> {
   const before = location.hash
   await work
   if (location.hash === before) redirect(href)

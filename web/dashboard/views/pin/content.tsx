@@ -58,7 +58,7 @@ const renewalInterval = 20 * 60_000
 export interface ContentEditor {
   /** Returns the buttons for the open file or folder. */
   readonly itemActions: (content: Content) => JSX.Element
-  /** Returns the button beside an entry of the open folder. */
+  /** Returns the buttons beside an entry of the open folder. */
   readonly entryAction: (name: string) => JSX.Element
 }
 

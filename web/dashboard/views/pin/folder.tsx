@@ -90,7 +90,7 @@ function Paged (
         {entries.slice(0, shown).map((entry) => (
           <li key={entry.name}>
             <a href={hrefOf(entry.name)} title={entry.name}>{children(entry)}</a>
-            {entryAction?.(entry.name)}
+            {entryAction !== undefined && <span class="entry-actions">{entryAction(entry.name)}</span>}
           </li>
         ))}
       </ul>
