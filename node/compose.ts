@@ -48,7 +48,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const prepared = {
       access: await prepareAccess(options, storage.store),
       rewards: prepareRewards(),
-      sharing: prepareSharing()
+      sharing: await prepareSharing(options.folder)
     }
     const hooks = { ...prepared.access.hooks, ...prepared.rewards.hooks, ...prepared.sharing.hooks }
     const server = await startServer(options, storage, hooks, stack, abort)

@@ -26,6 +26,8 @@ export interface FeatureHooks {
   readonly keepsVersion: (cid: string) => boolean
   /** The RPC methods through which tabs share files. */
   readonly sharingHandlers: RpcHandlers
+  /** Returns the names for which this server signs IPNS records, by address. */
+  readonly ipnsAddresses: () => Readonly<Record<string, string>>
   /** Empties the gateway's cache, which may have erased content. */
   readonly onErased: () => void
   /** Returns the policy that decides which peers may receive allocations, or undefined if all peers may. */

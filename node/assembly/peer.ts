@@ -97,7 +97,7 @@ export async function createServerPeer (
       tracing,
       logger
     },
-    peerOptions(config),
+    { ...peerOptions(config), ipnsAddresses: featureHooks.ipnsAddresses },
     (parts) => new Replication(parts)
   )
   return { peer, recorder, headsOf: async (id) => (await headRelay?.request(id))?.current }

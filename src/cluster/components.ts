@@ -251,6 +251,11 @@ export interface PeerOptions {
    */
   readonly leastMetricTtl?: (() => number) | undefined
   /**
+   * Returns the field `ipns` of this peer's pings.
+   * @internal
+   */
+  readonly ipnsAddresses?: (() => PingValue['ipns']) | undefined
+  /**
    * If set, this peer is a light peer, which runs in a browser tab and which other peers do not rely on. If
    * `keepEverywhere` is true, the tab also stores content that is pinned everywhere, as long as it has space. If
    * omitted, this peer is a server.
@@ -278,7 +283,8 @@ const defaultPeerOptions = {
   followerMode: false,
   connectSwarmsDelay: 30_000,
   informerTriggerInterval: 0,
-  leastMetricTtl: (): number => 0
+  leastMetricTtl: (): number => 0,
+  ipnsAddresses: (): PingValue['ipns'] => undefined
 } as const satisfies Omit<PeerOptions, 'peername' | 'tracker' | 'monitor' | 'lightPeer' | 'replicationRepair'>
 
 export type ResolvedPeerOptions =

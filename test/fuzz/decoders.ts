@@ -127,6 +127,7 @@ import { ageDecoder } from './age.ts'
 import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { dhtDecoders } from './dht.ts'
+import { ipnsDecoders } from './ipns.ts'
 import { levelFiles, tableAround } from './level-files.ts'
 import { nameDecoders } from './names.ts'
 import { packDecoders } from './packs.ts'
@@ -886,6 +887,7 @@ const linkDecoders = [
 export const decoders: readonly Decoder[] = [
   ...wire,
   ...dhtDecoders,
+  ...ipnsDecoders,
   {
     name: 'webhook-reason',
     errors: [],

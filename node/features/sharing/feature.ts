@@ -1,12 +1,14 @@
-/** Attaches sharing to a server: the gateway, private links and announcements on the public network. */
+/** Attaches sharing to a server: the gateway, private links, IPNS addresses and announcements. */
 import { sharingHandlers } from '../../../src/api/sharing/rpc-handlers.ts'
 import type { MemberList } from '../../../src/features/access/member-list.ts'
 import type { FeatureHooks } from '../../assembly/hooks.ts'
 import type { Server } from '../../assembly/server.ts'
+import type { Folder } from '../../folder/folder.ts'
+import { KeyRing } from '../../ipfs/ipns/key-ring.ts'
 import { openSharing, type Sharing } from './open-sharing.ts'
 
 export interface PreparedSharing {
-  readonly hooks: Pick<FeatureHooks, 'publicBlocks' | 'keepsVersion' | 'onErased' | 'sharingHandlers'>
+  readonly hooks: Pick<FeatureHooks, 'publicBlocks' | 'keepsVersion' | 'onErased' | 'sharingHandlers' | 'ipnsAddresses'>
   readonly attach: (server: Server, list: MemberList) => Promise<Sharing>
 }
 
@@ -15,18 +17,32 @@ export interface PreparedSharing {
  * serves no blocks. Until the private links are loaded, `keepsVersion` prevents the pruning of every version of a
  * published name, because a link may point to any of them.
  */
-export function prepareSharing (): PreparedSharing {
+export async function prepareSharing (folder: Folder): Promise<PreparedSharing> {
+  const ring = await KeyRing.open(folder.at('ipns'))
   let sharing: Sharing | undefined
   return {
     hooks: {
       publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
       keepsVersion: (cid) => sharing?.links.mayBeLinked(cid) ?? true,
       onErased: () => sharing?.gateway.clearCache(),
-      sharingHandlers: sharingHandlers(() => sharing?.tabHost())
+      sharingHandlers: sharingHandlers(() => sharing?.tabHost()),
+      // The first ping already lists the addresses, because other servers forget those that a ping omits.
+      ipnsAddresses: () =>
+        Object.fromEntries(
+          [...ring.bindings].filter(([address, { attached }]) => attached && sharing?.ipns.follows(address) !== false)
+            .map(([address, { name }]) => [address, name])
+        )
     },
     attach: async (server, list) => {
       const { lanes, limits, ipfs: { publicNode } } = server
-      return sharing = await openSharing({ ...server, list, members: lanes.reads, upload: limits.upload, publicNode })
+      return sharing = await openSharing({
+        ...server,
+        list,
+        members: lanes.reads,
+        upload: limits.upload,
+        publicNode,
+        ring
+      })
     }
   }
 }

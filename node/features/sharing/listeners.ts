@@ -2,6 +2,7 @@
 import { networkInterfaces } from 'node:os'
 import { isLoopbackUrl } from '../../../src/api/client/share-links.ts'
 import type { GatewayState } from '../../../src/api/definitions/gateway.ts'
+import type { IpnsAddress } from '../../../src/api/definitions/ipns.ts'
 import type { AnnounceInfo, SharingInfo } from '../../../src/api/definitions/sharing.ts'
 import type { Config } from '../../../src/config/config.ts'
 import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
@@ -57,6 +58,7 @@ export interface SharingState {
   readonly addresses: () => readonly string[]
   /** Returns undefined if the peer does not announce its pins. */
   readonly announceInfo: () => Promise<AnnounceInfo | undefined>
+  readonly ipns: () => Promise<readonly IpnsAddress[]>
 }
 
 export async function sharingInfo (
@@ -66,14 +68,16 @@ export async function sharingInfo (
 ): Promise<SharingInfo> {
   const listeners = publicListeners(config)
   const siteHosts = listeners.gateway?.siteHosts ?? []
-  const announce = await state.announceInfo()
+  const [announce, ipns] = [await state.announceInfo(), await state.ipns()]
   return {
     url: linkBase(config, state.addresses(), apiHost),
     serves_all: servesAll(listeners),
     public_network: listeners.network !== undefined,
     kubo: config.ipfsConnector.kind === 'ipfshttp',
     private_links: true,
+    ipns_addresses: true,
     ...siteHosts.length === 0 ? {} : { site_hosts: siteHosts },
-    ...announce === undefined ? {} : { announce }
+    ...announce === undefined ? {} : { announce },
+    ...ipns.length === 0 ? {} : { ipns }
   }
 }

@@ -17,12 +17,14 @@ import { PublicContent } from '../../../src/features/sharing/public-content.ts'
 import type { LocalBlocks } from '../../../src/model/blocks/block-exchange.ts'
 import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
 import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
+import type { KeyRing } from '../../ipfs/ipns/key-ring.ts'
 import type { PublicNode } from '../../ipfs/public/public-node.ts'
 import type { ConfigFile } from '../../settings/config-file.ts'
 import type { Feature } from '../feature.ts'
 import type { Announcing } from './announcing.ts'
 import { GatewayListener } from './gateway-listener.ts'
 import { gatewayRoutes } from './gateway-routes.ts'
+import { type IpnsAddresses, openIpnsAddresses } from './ipns-addresses.ts'
 import type { PublicListeners, SharingState } from './listeners.ts'
 import { linkBase, publicListeners, servesAll, sharingInfo } from './listeners.ts'
 
@@ -32,6 +34,7 @@ export interface SharingComponents {
   readonly members: MemberBlocks
   readonly upload: Throttle
   readonly publicNode: PublicNode | undefined
+  readonly ring: KeyRing
   readonly store: Store
   readonly logger: ComponentLogger
   readonly config: () => Config
@@ -45,6 +48,7 @@ export interface Sharing extends Feature {
   readonly publicBlocks: LocalBlocks | undefined
   readonly gateway: GatewayListener
   readonly links: PrivateLinks
+  readonly ipns: Pick<IpnsAddresses, 'follows'>
   /** Returns undefined unless the links are loaded and the gateway has started. */
   readonly tabHost: () => TabHost | undefined
 }
@@ -99,6 +103,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     store,
     openness: () => ({ servesAll: servesAll(listeners()), kubo: config().ipfsConnector.kind === 'ipfshttp' })
   })
+  const ipns = await openIpnsAddresses({ ...components, content })
   const gateway = new GatewayListener({
     wanted: () => listeners().gateway,
     createServer: async (initial) => {
@@ -109,8 +114,9 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const isSyncing = (): boolean => freshness.isSyncing && freshness.contact !== 'dialing'
       // DHT servers keep an omitted address for a day, so kubo must also learn from the gateway not to use it.
       const refusesProbe = (): boolean => announcing?.gatewayAddress?.decide().omission !== undefined
+      const names = { resolveName, resolveOwn: ipns.resolveOwn }
       return gatewayServer(
-        { content, isSyncing, refusesProbe, links, connector, members, upload, resolveName, clock, log, logger },
+        { ...names, content, isSyncing, refusesProbe, links, connector, members, upload, clock, log, logger },
         () => config().gateway ?? initial
       )
     },
@@ -123,7 +129,8 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     : undefined
   const state: SharingState = {
     addresses: () => gateway.addresses(),
-    announceInfo: async () => await announcing?.info()
+    announceInfo: async () => await announcing?.info(),
+    ipns: async () => await ipns.list({})
   }
   const info: TabHost['info'] = async (host) => await sharingInfo(config(), state, host)
   const gatewayUrl = (host: string | null): string => linkBase(config(), gateway.addresses(), host)
@@ -137,13 +144,15 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
     gateway,
     links,
+    ipns,
     tabHost: () => tabHost,
     routes: [
       ...sharingRoutes(info),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
+      ...ipns.routes,
       ...linkRoutes(service)
     ],
-    services: [tracker, links, gateway, announcing, servingTabs].filter((each) => each !== undefined),
-    problems: [{ name: 'site', find: async (options) => await gateway.unservedSites(options) }]
+    services: [tracker, links, gateway, announcing, ...ipns.services, servingTabs].filter((each) => each !== undefined),
+    problems: [{ name: 'site', find: async (options) => await gateway.unservedSites(options) }, ...ipns.problems]
   }
 }

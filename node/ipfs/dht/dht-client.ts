@@ -26,6 +26,7 @@ import {
   encodeGetProviders,
   encodeGetValue,
   encodePeer,
+  encodePutValue,
   request
 } from './messages.ts'
 
@@ -116,6 +117,13 @@ export class DhtClient implements ProviderNetwork {
     const values = await this.#askEach(servers, [encodeGetValue(key)], decodeValue, options)
     if (values.length === 0) throw new Error('no DHT server responded')
     return values.filter((value) => value !== undefined)
+  }
+
+  /** Sends a value to the closest servers, and returns the number of them that confirmed it by echoing it. */
+  async put (key: Uint8Array, value: Uint8Array, options: AbortOptions): Promise<number> {
+    const { servers } = await this.lookup(key, options)
+    const echoes = await this.#askEach(servers, [encodePutValue(key, value)], decodeValue, options)
+    return echoes.filter((echo) => echo !== undefined && equals(echo, value)).length
   }
 
   async #findNode (peer: EncodedPeer, key: Uint8Array, signal: AbortSignal): ReturnType<Ask> {

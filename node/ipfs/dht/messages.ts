@@ -84,6 +84,8 @@ export const encodePeer = (id: PeerId, addresses: readonly Multiaddr[]): Uint8Ar
 
 const dhtMessage = (type: number, key: Uint8Array): MessageWriter => new MessageWriter().int32(1, type).bytes(2, key)
 
+export const encodePutValue = (key: Uint8Array, value: Uint8Array): Uint8Array =>
+  dhtMessage(0, key).bytes(3, new MessageWriter().bytes(1, key).bytes(2, value).finish()).finish()
 export const encodeGetValue = (key: Uint8Array): Uint8Array => dhtMessage(1, key).finish()
 /** `provider` is the result of `encodePeer`. */
 export const encodeAddProvider = (key: Uint8Array, provider: Uint8Array): Uint8Array =>
@@ -105,7 +107,7 @@ export const decodeCloser = (bytes: Uint8Array): EncodedPeer[] =>
     addresses: valuesOf(peer, 2).slice(0, maxAddresses)
   }))
 
-/** Returns the value in a response to GET_VALUE, if it has one. */
+/** Returns the value in a response to GET_VALUE or PUT_VALUE, if it has one. */
 export const decodeValue = (bytes: Uint8Array): Uint8Array | undefined =>
   valuesOf(bytes, 3).flatMap((record) => valuesOf(record, 2)).at(-1)
 

@@ -11,6 +11,9 @@ import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'
 /** Returns true if sharing a pin on this peer gives the public a way to get it. */
 export const canShare = ({ url, public_network }: SharingInfo): boolean => url !== '' || public_network
 
+export const recordStays =
+  'An IPNS record cannot be withdrawn. Until it expires, in about six months, it reveals the last CID that was shared.'
+
 export const isLoopbackUrl = (url: string): boolean =>
   /^http:\/\/(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]):/.test(url)
 

@@ -12,6 +12,7 @@ import { gatewayApi } from './gateway.ts'
 import { healthApi } from './health.ts'
 import { historyApi } from './history.ts'
 import { invitationsApi } from './invitations.ts'
+import { ipnsApi } from './ipns.ts'
 import { joinPageApi } from './join-page.ts'
 import { linksApi } from './links.ts'
 import { memberListApi } from './member-list.ts'
@@ -43,6 +44,7 @@ export const allRoutes = {
   ...healthApi,
   ...historyApi,
   ...invitationsApi,
+  ...ipnsApi,
   ...joinPageApi,
   ...linksApi,
   ...nameContentApi,

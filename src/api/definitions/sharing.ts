@@ -2,6 +2,7 @@
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import { boolean, choice, integer, listOf, object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
+import { ipnsAddress } from './ipns.ts'
 
 const announce = object({
   reachability: choice(['reachable', 'unreachable', 'unknown'])
@@ -34,7 +35,9 @@ export const sharingApi = define({
       site_hosts: optional(listOf(text)).about(
         "the hosts and patterns on which this peer's gateway serves published sites"
       ),
-      announce: optional(announce)
+      announce: optional(announce),
+      ipns_addresses: optional(boolean).about('the peer has the routes below `/sharing/ipns`'),
+      ipns: optional(listOf(ipnsAddress)).about('the IPNS addresses of published names, if there are any')
     })
   }).about({
     summary: 'Get the address of share links, and what this peer makes public',

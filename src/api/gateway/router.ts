@@ -13,7 +13,7 @@ import type { Access, PublicContent, Serve } from '../../features/sharing/public
 import { pinWith } from '../../model/pin/pin.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { ApiResponse } from '../http/response.ts'
-import type { IpnsComponents } from './ipns.ts'
+import type { IpnsComponents, ResolvedName } from './ipns.ts'
 import { canonicalName, IpnsNames, recordResponse, wantsRecord } from './ipns.ts'
 import { linkMount, type LinkSource } from './link-mount.ts'
 import type { Mount, Visit } from './mount.ts'
@@ -29,6 +29,11 @@ export interface RouterComponents extends IpnsComponents {
    * @default the probe succeeds
    */
   readonly refusesProbe?: (() => boolean) | undefined
+  /**
+   * Resolves an IPNS key for which this server signs, which need not be in `gateway.ipns`. Returns undefined for any
+   * other name.
+   */
+  readonly resolveOwn?: ((name: string, options: AbortOptions) => Promise<ResolvedName | undefined>) | undefined
   readonly content: Pick<PublicContent, 'access' | 'named' | 'renewed'>
 }
 
@@ -156,7 +161,11 @@ export class Router {
   }
 
   async #ipnsRoute (name: string, place: Place, visit: Visit): Promise<Route> {
-    const resolved = await this.#ipns.resolve(name, visit)
+    const own = await this.#components.resolveOwn?.(name, visit)
+    if (own !== undefined && own.record === undefined && wantsRecord(visit)) {
+      throw new ApiError(503, 'the record of the current version has not been signed yet. Try again soon')
+    }
+    const resolved = own ?? await this.#ipns.resolve(name, visit)
     const { root, segments } = parsePath(resolved.path)
     const lifetime = Math.min(resolved.ttl, resolved.expiresAt - this.#components.clock.now())
     const mount: Mount = {

@@ -240,6 +240,7 @@ export class MetricsPublisher {
       host: this.#components.options.hostId || undefined,
       partial: this.#components.options.tracker?.share !== undefined,
       position: this.verifies ? positionOf(consensus) : undefined,
+      ipns: this.#components.options.ipnsAddresses(),
       lag: lag?.state,
       lagCause: lag?.cause
     }

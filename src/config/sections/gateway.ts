@@ -63,8 +63,8 @@ export const gatewaySchema = schema({
    */
   siteHosts: field(textList, [], { extension, hide: 'when zero', check: checkSiteHosts }),
   /**
-   * The [IPNS keys and DNSLink domains](../sharing.md#ipns-and-dnslink-at-the-gateway) that the gateway resolves. A
-   * running peer reloads them.
+   * The [IPNS keys and DNSLink domains](../sharing.md#ipns-and-dnslink-at-the-gateway) that the gateway resolves. On
+   * the public network, the server also keeps the records of the keys in the DHT. A running peer reloads them.
    */
   ipns: field(textList, [], { extension, hide: 'when zero', check: checkIpns }),
   /**

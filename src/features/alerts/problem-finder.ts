@@ -61,6 +61,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`,
   shared_node: (peer) => `${peer} no longer shares its IPFS node with an online server`,
   member_limit: (peer) => `${peer} keeps track of all machines again`,
+  ipns: (peer) => `The IPNS addresses of ${peer} no longer need attention`,
   retention: (peer) => `${peer} is no longer kept from removing old versions`
 }
 

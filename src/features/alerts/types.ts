@@ -38,6 +38,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `shared_node`: two servers use the same IPFS node.
  * - `retention`: this peer could not remove old versions for a day.
  * - `member_limit`: this peer ignores some machines, because there are too many or their metrics are too large.
+ * - `ipns`: this peer cannot publish an IPNS record, or a record that it keeps will expire.
  */
 export const alertNames = [
   'offline',
@@ -60,7 +61,8 @@ export const alertNames = [
   'pinset_lost',
   'shared_node',
   'retention',
-  'member_limit'
+  'member_limit',
+  'ipns'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -91,4 +91,6 @@ export interface PingValue {
   /** Set while the peer lacks changes that another server has applied. */
   readonly lag?: LagState | undefined
   readonly lagCause?: LagCause | undefined
+  /** The published names for which the peer signs IPNS records, by address. */
+  readonly ipns?: Readonly<Record<string, string>> | undefined
 }

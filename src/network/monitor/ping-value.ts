@@ -16,6 +16,18 @@ const maxAddresses = 1024
 export const maxInstance = 64
 export const maxPositionHeads = 8
 const maxHeadLength = 128
+export const maxIpnsAddresses = 32
+const maxNameLength = 255
+/** Maximum length of the field `ipns` in JSON. Receivers drop a ping that is more than twice as long. */
+const maxIpnsLength = 8192
+
+/** Omits the addresses that do not fit, because a dropped ping would make its sender look offline. */
+function fittingAddresses (ipns: NonNullable<PingValue['ipns']>): NonNullable<PingValue['ipns']> {
+  let length = 0
+  return Object.fromEntries(
+    Object.entries(ipns).filter((entry) => (length += stringifyGo(entry).length) <= maxIpnsLength)
+  )
+}
 
 /** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = (
@@ -35,7 +47,8 @@ export const encodePingValue = (
     memberList,
     position,
     lag,
-    lagCause
+    lagCause,
+    ipns = {}
   }: PingValue
 ): string =>
   stringifyGo({
@@ -54,7 +67,8 @@ export const encodePingValue = (
     ...(host === undefined ? {} : { host }),
     ...(position === undefined ? {} : { position: { ...position, heads: position.heads.map(String) } }),
     ...(lag === undefined ? {} : { lag }),
-    ...(lagCause === undefined ? {} : { lag_cause: lagCause })
+    ...(lagCause === undefined ? {} : { lag_cause: lagCause }),
+    ...(Object.keys(ipns).length === 0 ? {} : { ipns: fittingAddresses(ipns) })
   })
 
 /**
@@ -73,6 +87,7 @@ export function decodePingValue (text: string): PingValue {
     ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
     : undefined
   const lagCause = lagCauses.find((each) => each === value['lag_cause'])
+  const ipns = parseIpnsAddresses(value['ipns'])
   let ipfsAddresses: readonly Multiaddr[] | undefined
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
@@ -93,8 +108,18 @@ export function decodePingValue (text: string): PingValue {
     ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {},
     ...position && { position },
     ...lag && { lag },
-    ...lagCause && { lagCause }
+    ...lagCause && { lagCause },
+    ...ipns && { ipns }
   }
+}
+
+/** Returns the well-formed entries of the field `ipns`, or undefined if there are none. */
+export function parseIpnsAddresses (value: unknown): PingValue['ipns'] {
+  const entries = Object.entries(isObject(value) ? value : {}).slice(0, maxIpnsAddresses).filter(
+    (entry): entry is [string, string] =>
+      /^k[\da-z]{1,127}$/.test(entry[0]) && typeof entry[1] === 'string' && entry[1].length <= maxNameLength
+  )
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
 }
 
 function parsePosition (value: unknown): LogPosition | undefined {

@@ -171,6 +171,8 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   gateway: request('GET /sharing/gateway'),
   gatewayEnable: request('POST /sharing/gateway'),
   gatewayDisable: refused(409, 'DELETE /sharing/gateway'),
+  ipnsAttach: refused(409, 'POST /sharing/ipns', { name: 'photos' }),
+  ipnsDetach: refused(404, 'DELETE /sharing/ipns/unknown'),
   invitations: request('GET /invitations'),
   invitationCreate: request('POST /invitations', { role: 'reader' }),
   invitationCancel: request('DELETE /invitations/$INVITATION'),

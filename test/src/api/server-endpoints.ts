@@ -42,6 +42,8 @@ export const serverEndpoints = [
   ['GET', '/sharing/gateway', 'gateway'] as const,
   ['POST', '/sharing/gateway', 'gatewayEnable'] as const,
   ['DELETE', '/sharing/gateway', 'gatewayDisable'] as const,
+  ['POST', '/sharing/ipns', 'ipnsAttach'] as const,
+  ['DELETE', '/sharing/ipns/:address', 'ipnsDetach'] as const,
   ['GET', '/invitations', 'invitations'] as const,
   ['POST', '/invitations', 'invitationCreate'] as const,
   ['DELETE', '/invitations/:id', 'invitationCancel'] as const,

@@ -9,6 +9,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type ChangeCounts, countsText } from '../../../../src/content/versions/changes.ts'
 import type { NameState, PublishResult } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { staleAddressNotes } from '../commands/share/ipns.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../lookup/address.ts'
 import { findName, type PublishContext } from '../lookup/requests.ts'
@@ -45,9 +46,10 @@ export async function reportVersion (
   const { client, flags, out, err, signal, isQuiet = false } = context
   const { name, size, cid } = version
   // The version exists by now, so a failure to find its address must not fail the command.
-  const address = version.shared
-    ? addressOf(version, await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined))
+  const info = version.shared
+    ? await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined)
     : undefined
+  const address = version.shared ? addressOf(version, info) : undefined
   const id = versionId(version, before?.versions)
   const summary = changed ? `Published ${name} as version ${id}` : `${name} is unchanged at version ${id}`
   const lines = [
@@ -69,7 +71,7 @@ export async function reportVersion (
   const conflicts = before?.conflicts.map((each) => versionId(each, before.versions)) ?? []
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
-  printNotes(context, address?.notes ?? [])
+  printNotes(context, [...address?.notes ?? [], ...staleAddressNotes(info, name)])
   await repairCopies(context, [cid])
   if (changed && !flags.wait) return await warnIfShort(context, [cid])
   if (!flags.wait) return await requireUploaded(context, cid)

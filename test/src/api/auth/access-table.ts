@@ -170,7 +170,8 @@ export const restTable: readonly Row[] = [
     POST /members/mode, POST /members/key, POST /members/forget,
     POST /members/:peer, POST /settings, DELETE /settings/bin,
     POST /settings/webhook/test, GET /settings/tokens, POST /settings/tokens, DELETE /settings/tokens/:id,
-    POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page
+    POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page,
+    POST /sharing/ipns, DELETE /sharing/ipns/:address
   `
   )
 ]

@@ -14,7 +14,7 @@ import type { GatewayConfig } from '../../../../src/config/sections/gateway.ts'
 import { gatewaySchema } from '../../../../src/config/sections/gateway.ts'
 import { encodeRecord, versionBlocks } from '../../../../src/content/versions/record.ts'
 import { recordKey, versionPrefix } from '../../../../src/content/versions/syntax.ts'
-import { PublicContent } from '../../../../src/features/sharing/public-content.ts'
+import { PublicContent, type PublicContentComponents } from '../../../../src/features/sharing/public-content.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
 import { pinToJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin, PinOptions } from '../../../../src/model/pin/pin.ts'
@@ -41,6 +41,7 @@ export class TestContent {
   readonly local = new Map<string, Uint8Array>()
   readonly remote = new Map<string, Uint8Array>()
   readonly resolveName = vi.fn<GatewayComponents['resolveName']>()
+  readonly resolveOwn = vi.fn<NonNullable<GatewayComponents['resolveOwn']>>()
   /** A mock that keeps half of the bytes for gzip, and a quarter for Brotli. */
   readonly compress = vi.fn<Compress>(async (bytes, encoding) =>
     bytes.subarray(0, bytes.length / (encoding === 'br' ? 4 : 2))
@@ -52,6 +53,7 @@ export class TestContent {
     },
     pinStatus: async ({ cid }: Pin) => this.local.has(blockKey(cid)) ? 'recursive' as const : 'unpinned' as const
   }
+  readonly pinset: PublicContentComponents['pinset']
   readonly content: PublicContent
   readonly gateway: Gateway
   config: GatewayConfig
@@ -60,9 +62,9 @@ export class TestContent {
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
-    const { clock, store, connector, pins, upload, resolveName, compress } = this
+    const { clock, store, connector, pins, upload, resolveName, resolveOwn, compress } = this
     const log = silentLogger.forComponent('gateway')
-    const pinset = {
+    const pinset = this.pinset = {
       get: async (cid: CID) => pins.get(cid.toString()),
       async *listed (filter: PinConditions = {}) {
         yield [...pins.values()].filter((pin) => meets(filter, pin)).map(pinToJson)
@@ -72,7 +74,7 @@ export class TestContent {
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
     const isSyncing = (): boolean => this.isSyncing
     this.gateway = new Gateway(
-      { content: this.content, connector, members, upload, resolveName, compress, isSyncing, clock, log },
+      { content: this.content, connector, members, upload, resolveName, resolveOwn, compress, isSyncing, clock, log },
       () => this.config
     )
     void this.content.start()

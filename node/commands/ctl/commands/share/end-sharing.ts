@@ -1,7 +1,12 @@
 /** Ends public and private links, and checks that nothing else keeps the content shared. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { makePrivate } from '../../../../../src/api/client/public-sharing.ts'
-import { exposureNotes, revocationNotes, uncheckedNotes } from '../../../../../src/api/client/share-links.ts'
+import {
+  exposureNotes,
+  recordStays,
+  revocationNotes,
+  uncheckedNotes
+} from '../../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import type { Shareable } from '../../../../../src/features/sharing/titles.ts'
@@ -14,6 +19,7 @@ import {
 } from '../../../../../src/features/sharing/titles.ts'
 import { type CtlContext, isForPerson } from '../../command.ts'
 import { failOn } from '../../lists/lists.ts'
+import { addressesOf } from './ipns.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'
 
 /** Revokes private links. Returns the revoked IDs, and the servers that have not confirmed a revocation. */
@@ -91,6 +97,7 @@ export async function endSharing (
       for (const { id } of own) ids.add(id)
       const wasPublic = innerPath(target) === '' && await makePrivate(client, target, { signal })
       results.set(target, wasPublic || own.length > 0)
+      if (wasPublic && addressesOf(info, publishedName(target)).length > 0) notes.push(recordStays)
       if (!wasPublic || info.announce === undefined || info.serves_all) return
       notes.push('The DHT lists this machine as a provider for up to 48 more hours.')
     })

@@ -37,6 +37,7 @@ import { siteAddress } from '../../lookup/address.ts'
 import { namesNote } from '../../lookup/resolve.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
 import { hiddenFileAdvice } from './hidden-files.ts'
+import { shareWithIpns, stateText } from './ipns.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 
 function statusText (info: SharingInfo): string {
@@ -56,6 +57,7 @@ function statusText (info: SharingInfo): string {
       `Reachability: ${announce.reachability}`,
       `Addresses:    ${announce.addresses.join(', ') || 'none'}`
     ],
+    ...(info.ipns ?? []).map((each) => `IPNS:         /ipns/${each.address} for ${each.name} (${stateText(each)})`),
     ...networkNotes(info),
     ...exposureNotes(info)
   ]
@@ -109,19 +111,22 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
   await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL', 'CREATED BY'], rows)].join(''))
 }
 
-/** Makes a pin public, and prints its link. Returns the notes that the caller should print. */
-async function sharePublicly (
-  { client, out, program, signal }: CtlContext,
-  info: SharingInfo,
-  pin: Shareable
-): Promise<readonly string[]> {
+/** Makes a pin public, and returns the CID of its content. */
+async function markShared ({ client, program, signal }: CtlContext, pin: Shareable): Promise<string> {
   const name = publishedName(pin)
-  const cid = await makePublic(client, pin, { signal }).catch((cause: unknown) => {
+  return await makePublic(client, pin, { signal }).catch((cause: unknown) => {
     const advice = name === undefined ? undefined : hiddenFileAdvice(cause, program, name)
     throw advice === undefined ? cause : new SharingRefusedError(advice, { cause })
   })
-  const [shared, site] = [{ cid, name: pin.name }, siteAddress(name, info)]
-  await out.value({ ...shared, url: site?.url ?? shareLink(info, shared) }, ({ url }) => `${url}\n`)
+}
+
+/** Makes a pin public, and prints its link. Returns the notes that the caller should print. */
+async function sharePublicly (context: CtlContext, info: SharingInfo, pin: Shareable): Promise<readonly string[]> {
+  const [shared, site] = [
+    { cid: await markShared(context, pin), name: pin.name },
+    siteAddress(publishedName(pin), info)
+  ]
+  await context.out.value({ ...shared, url: site?.url ?? shareLink(info, shared) }, ({ url }) => `${url}\n`)
   return [...info.announce === undefined ? [] : [announceNote], ...site?.notes ?? linkNotes(info)]
 }
 
@@ -159,12 +164,17 @@ private link, which opens nothing else in that folder.
 Links need a gateway. If there is none, the command offers to turn it on, which needs admin rights. On the public IPFS
 network, other nodes find a public file by its CID if a machine that holds it has ipfs_connector.helia.announce enabled.
 
+With --ipns, a published name also gets an IPNS address, which follows its current version while that is shared. This
+machine keeps the key and signs. That needs admin rights, and the embedded store on the public IPFS network.
+
 A scoped token needs the scopes read and share, and for public links also pin. kubo publishes everything that it
 stores, independently of this command.`,
   examples: [
     ['share --expire-in 7d photos/beach.jpg', 'create a private link to one photo'],
     ['share --links', 'list the private links'],
     ['share photos', 'make a file public, and print its link'],
+    ['share photos --ipns', 'make a published name public, with a new IPNS address'],
+    ['share photos --ipns-key photos.key', 'take over an address, with the file from `ipfs key export`'],
     ['share --status', 'show whether other IPFS nodes can find and reach this machine']
   ],
   flags: {
@@ -173,11 +183,15 @@ stores, independently of this command.`,
     label: optional('text', 'a note for yourself, such as who the link is for. Implies --private'),
     links: toggle('list the private links'),
     gateway: optional('on|off', 'turn the gateway of this machine on or off, without asking'),
-    status: toggle('show the gateway, the number of announced files, and whether the machine is reachable')
+    ipns: toggle('give a published name an IPNS address, unless it has one'),
+    ipnsKey: optional('file', 'use this key, or that of an address which this machine had before. Implies --ipns'),
+    status: toggle(
+      'show the gateway, the number of announced files, the IPNS addresses, and whether the machine is reachable'
+    )
   },
   run: async (context) => {
     const { args, flags, out } = context
-    const { gateway, label, expireIn } = flags
+    const { gateway, label, expireIn, ipnsKey } = flags
     const wantsPrivate = flags.private || label !== undefined || expireIn !== undefined
     if (flags.status && args.length > 0) throw new UsageError('--status takes no CID')
     if (![undefined, 'on', 'off'].includes(gateway)) throw new UsageError('--gateway must be on or off')
@@ -186,14 +200,31 @@ stores, independently of this command.`,
     if (wantsPrivate && args.length === 0 && !flags.links) {
       throw new UsageError('give the name or CID to create a link to')
     }
+    const wantsIpns = flags.ipns || ipnsKey !== undefined
+    if (wantsIpns && (args.length !== 1 || wantsPrivate || flags.links)) {
+      throw new UsageError('an IPNS address is a public link to one name, as in: share photos --ipns')
+    }
     const targets = await targetsOf(context, args)
     const isPrivate = (target: Shareable): boolean => wantsPrivate || innerPath(target) !== ''
+    const [first] = targets
+    const name = first === undefined || isPrivate(first) ? undefined : publishedName(first)
+    if (wantsIpns && name === undefined) {
+      throw new UsageError('only a whole published name can have an IPNS address. Create one with `publish`')
+    }
 
     let info = await infoOf(context)
     if (flags.links || targets.some(isPrivate)) requireLinks(info)
     if (gateway === 'off') return await disableGateway(context, info)
     if (gateway === 'on') info = await enableGateway(context, info, true)
     if (flags.links) return await listPrivate(context, info, targets)
+    if (wantsIpns && first !== undefined && name !== undefined) {
+      return await shareWithIpns(
+        context,
+        info,
+        { name, keyFile: ipnsKey },
+        async () => await markShared(context, first)
+      )
+    }
     if (targets.length === 0) {
       return await (flags.status || gateway === 'on'
         ? out.value(info, () => statusText(info))

@@ -4,10 +4,11 @@ import { hasStatus } from '../../../../../src/api/errors.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { idOfToken, shortId, tokenIn } from '../../../../../src/features/sharing/private-links/token.ts'
 import { shareableOf } from '../../../../../src/features/sharing/titles.ts'
-import { command, type CtlContext, repeated, UsageError } from '../../command.ts'
+import { command, type CtlContext, repeated, toggle, UsageError } from '../../command.ts'
 import { requireName } from '../../lookup/requests.ts'
 import { namesNote, withoutPrefix } from '../../lookup/resolve.ts'
 import { endSharing } from './end-sharing.ts'
+import { detachKeys } from './ipns.ts'
 import { printNotes, targetsOf } from './targets.ts'
 
 /**
@@ -35,9 +36,17 @@ names it, and exits with 1.`,
     ['unshare photos', 'end all links to a file'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
   ],
-  flags: { link: repeated('ID', 'revoke this private link. `share --links` lists the IDs') },
+  flags: {
+    link: repeated('ID', 'revoke this private link. `share --links` lists the IDs'),
+    ipns: toggle('only detach the IPNS key of a name or an address. The key stays on the server. Needs admin rights')
+  },
+  needsAdmin: ({ ipns }) => ipns,
   run: async (context) => {
     const { args, flags } = context
+    if (flags.ipns) {
+      if (args.length === 0 || flags.link.length > 0) throw new UsageError('--ipns takes only names and IPNS addresses')
+      return await detachKeys(context, args)
+    }
     const isLink = (text: string): boolean => tokenIn(text) !== undefined
     const ids = await Promise.all([...flags.link, ...args.filter(isLink)].map(idOf))
     if (args.length + ids.length === 0) {

@@ -1,0 +1,136 @@
+/** The IPNS addresses of published names, for `share`, `unshare` and the commands that publish. */
+import { createReadStream } from 'node:fs'
+import { buffer } from 'node:stream/consumers'
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { recordStays } from '../../../../../src/api/client/share-links.ts'
+import { type IpnsAddress, ipnsApi, maxKeyBytes } from '../../../../../src/api/definitions/ipns.ts'
+import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import { errorText, monotonicTime, systemClock } from '../../../../../src/base/component.ts'
+import { canonicalKey } from '../../../../../src/base/encoding/ipns-key.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { parseName } from '../../../../../src/content/versions/syntax.ts'
+import { type CtlContext, UsageError } from '../../command.ts'
+import { withoutPrefix } from '../../lookup/resolve.ts'
+import { infoOf, printNotes } from './targets.ts'
+
+/** Durations in ms. The limit covers two DHT lookups that almost time out. */
+const pollInterval = 250
+const publishTimeout = 300_000
+
+const isRemote = ({ state }: IpnsAddress): boolean => state === 'remote' || state === 'offline'
+const addressIn = (text: string): string | undefined => canonicalKey(text.replace(/^\/ipns\//, ''))
+
+export const addressesOf = (info: SharingInfo | undefined, name: string | undefined): readonly IpnsAddress[] =>
+  info?.ipns?.filter((each) => each.name === name) ?? []
+
+export function stateText ({ state, signer, problem }: IpnsAddress): string {
+  const texts: Record<IpnsAddress['state'], string> = {
+    published: 'published',
+    pending: 'not yet published',
+    failed: 'not published',
+    private: 'not updated, because the name is private',
+    detached: 'detached',
+    remote: `signed by ${signer}`,
+    offline: `not updated, because ${signer} is offline`
+  }
+  return problem === undefined ? texts[state] : `${texts[state]}: ${problem}`
+}
+
+/** Returns a warning for each address of a name that will not point to its new version. */
+export function staleAddressNotes (info: SharingInfo | undefined, name: string): readonly string[] {
+  const addresses = addressesOf(info, name)
+  const updated = addresses.filter(({ state }) => ['published', 'pending', 'remote'].includes(state))
+  return addresses.flatMap((each) => {
+    if (each.state !== 'offline' && each.problem === undefined) return []
+    if (updated.some((other) => other !== each && other.address === each.address)) return []
+    const reason = each.problem ?? `${each.signer}, which has its key, is offline. Start that machine`
+    return `warning: /ipns/${each.address} may point to an earlier version, which is no longer served: ${reason}.`
+  })
+}
+
+function ipnsCalls ({ client, signal }: CtlContext, info: SharingInfo) {
+  if (info.ipns_addresses === true) return clientOf(ipnsApi, client, { signal })
+  throw new UsageError('this machine runs an older pinswarm, which cannot publish IPNS records. Upgrade it')
+}
+
+/** Returns the request fields for the value of `--ipns-key`. */
+async function keyFields (given: string | undefined): Promise<{ readonly key?: string, readonly address?: string }> {
+  if (given === undefined) return {}
+  try {
+    // One byte more than the limit lets the server refuse a larger file.
+    return { key: (await buffer(createReadStream(given, { end: maxKeyBytes }))).toString('base64') }
+  } catch (cause) {
+    const address = addressIn(given)
+    if (address !== undefined) return { address }
+    throw new UsageError(`cannot read the key file: ${errorText(cause)}`, { cause })
+  }
+}
+
+async function untilPublished (context: CtlContext, address: string): Promise<void> {
+  const start = monotonicTime(systemClock)
+  for (;;) {
+    const own = (await infoOf(context)).ipns?.find((each) => each.address === address && !isRemote(each))
+    if (own?.state === 'published') return
+    if (own?.state !== 'pending' || monotonicTime(systemClock) - start > publishTimeout) {
+      throw new Error(printable(
+        `/ipns/${address} is ${
+          own === undefined ? 'detached' : stateText(own)
+        }. The server keeps the key, and tries again while the name is shared. Follow it with "${context.program} share --status"`
+      ))
+    }
+    await systemClock.sleep(pollInterval, context)
+  }
+}
+
+/**
+ * Attaches a key to a name, calls `makePublic`, and waits until the record is in the DHT. The key comes first, so that
+ * a refusal leaves the name private.
+ */
+export async function shareWithIpns (
+  context: CtlContext,
+  info: SharingInfo,
+  { name, keyFile }: { readonly name: string, readonly keyFile: string | undefined },
+  makePublic: () => Promise<string>
+): Promise<void> {
+  const { out, program } = context
+  const { address, key_file } = await ipnsCalls(context, info).ipnsAttach({
+    body: { name, ...await keyFields(keyFile) }
+  })
+  const cid = await makePublic()
+  const earlier = addressesOf(info, name).filter((each) => each.state === 'detached' && each.address !== address)
+  printNotes(context, [
+    `The key is in ${key_file} on the server. Keep a copy: backups do not include it.`,
+    ...earlier.map((each) =>
+      `The name had another address before. To use that, run: ${program} share NAME --ipns-key ${each.address}`
+    ),
+    'Publishing the record in the DHT, which can take a minute…'
+  ])
+  await untilPublished(context, address)
+  const [path, url] = [`/ipns/${address}`, info.url === '' ? null : `${info.url}/ipns/${address}/`]
+  await out.value({ cid, name, address, url, key_file }, () => `${path}\n${url === null ? '' : `${printable(url)}\n`}`)
+  const unannounced =
+    'warning: other IPFS nodes find the content only if a machine that stores it has ipfs_connector.helia.announce turned on. This one does not.'
+  printNotes(context, [recordStays, ...info.announce === undefined ? [unannounced] : []])
+}
+
+/** Detaches the keys of names or addresses. The names need not exist any longer. */
+export async function detachKeys (context: CtlContext, args: readonly string[]): Promise<void> {
+  const info = await infoOf(context)
+  const calls = ipnsCalls(context, info)
+  const addresses = args.flatMap((text) => {
+    const found =
+      info.ipns?.filter(({ name, address }) => address === addressIn(text) || name === parseName(withoutPrefix(text)))
+        ?? []
+    const own = found.filter((each) => !isRemote(each))
+    if (own.length > 0) return own
+    const remedy = found[0] === undefined
+      ? '`share --status` lists the addresses'
+      : `Run this command on ${found[0].signer}`
+    throw new UsageError(printable(`this machine has no IPNS key for ${text}. ${remedy}`))
+  })
+  for (const { name, address } of addresses) {
+    await calls.ipnsDetach({ address })
+    await context.out.value({ name, address }, () => `/ipns/${address} no longer follows ${printable(name)}\n`)
+  }
+  printNotes(context, ['The key stays on the server, and the other links keep working.', recordStays])
+}
