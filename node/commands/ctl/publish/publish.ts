@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { shortList } from '../../../../src/base/format-list.ts'
 import { readSize } from '../../../../src/base/input/size.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { type ChangeCounts, countChanges } from '../../../../src/content/versions/changes.ts'
@@ -14,12 +13,12 @@ import { parseTarget } from '../ids.ts'
 import { explainUnsupported, findName, type PublishContext, sendVersion } from '../lookup/requests.ts'
 import { isName } from '../lookup/resolve.ts'
 import { isForbidden } from '../lookup/upload-token.ts'
-import { listedPath, LocalWalk, walkFlags } from '../upload/local-walk.ts'
+import { walkFlags } from '../upload/local-walk.ts'
 import { releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { previewLocal, previewPath } from './dry-run.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
-import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
-import { LocalContent } from './local-content.ts'
+import { publishOptionsOf, versionFlags } from './flags.ts'
+import { openLocal } from './local-source.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
 import { isSite, requireShareable, siteNotes, storedSiteNotes } from './site-checks.ts'
 import { uploadVersion, warnOfNewCids } from './upload-version.ts'
@@ -118,35 +117,9 @@ async function publishPath (context: Context, name: string, path: string): Promi
  * Opens and checks the local content. Warns about the files that will be left out, or that the gateway will not serve.
  */
 async function inspect (context: Context, name: string, path: string, state: NameState | undefined) {
-  const { flags, err } = context
-  const allowed = allowedHidden(flags, state)
-  const walk = await LocalWalk.of(flags, {
-    includesHidden: (each) => !flags.share || allowed.includes(each),
-    skipsSpecial: true
-  })
-  const content = await LocalContent.open(path, walk)
-  const totals = await content.totals()
-  if (flags.share && walk.withKeys.size > 0) {
-    throw new UsageError(
-      `${path} is the folder of a server, so sharing it would make its private key public. Choose another folder`
-    )
-  }
-  const [hidden, excluded] = [
-    Array.from(walk.hidden.values(), listedPath),
-    Array.from(walk.excluded.values(), listedPath)
-  ]
-  if (flags.dryRun && excluded.length > 0) err(`Left out by patterns: ${printable(shortList(excluded))}\n`)
-  if (hidden.length > 0) {
-    err(`Skipped hidden files: ${printable(shortList(hidden))}\nTo make one public, use --allow-hidden NAME.\n`)
-  }
-  err(walk.warnings())
-  if (totals.files === 0 && !flags.allowShrink) {
-    throw new UsageError(
-      `${path} has no files to publish. Check that it is complete and mounted, or use --allow-shrink`
-    )
-  }
+  const { walk, content, totals } = await openLocal(context, path, state)
   if (isSite(name)) printNotes(context, await siteNotes(content))
-  if (flags.share) await requireShareable(name, content)
+  if (context.flags.share) await requireShareable(name, content)
   return { walk, content, totals }
 }
 
