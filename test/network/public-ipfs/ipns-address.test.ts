@@ -102,6 +102,7 @@ describe.runIf(has('network', 'kubo'))(`an IPNS address from kubo${needs('networ
     expect(await pinswarm(signer, 'share')).not.toContain('| note')
     const created = /^\/ipns\/k51\w+/m.exec(await pinswarm(signer, 'share', 'note', '--ipns'))?.[0]
     expect(await visitor.shell(`ipfs --timeout=120s cat ${created}`)).toBe('new')
+    expect(await pinswarm(signer, 'name', 'rm', '--yes', 'note')).toContain(`detaches ${created}`)
     for (const daemon of [signer, other]) {
       await daemon.stop()
       expect(daemon.log).not.toMatch(/^\s+at |Warning:/m)

@@ -1,6 +1,9 @@
 /** Removes published names, for `name rm` and `pin rm`. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { recordStays } from '../../../../src/api/client/share-links.ts'
 import { versionJson } from '../../../../src/api/definitions/names.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
@@ -55,6 +58,12 @@ export async function removeNames (
   const counts = new Map(names.map(({ name, versions }) => [name, versions.length]))
   const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
   await warnOfLinks(context, names.flatMap(({ versions }) => versions.map(({ cid }) => cid)))
+  // A token that may remove a name need not be allowed to read the sharing settings.
+  const info = await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined)
+  for (const { name, address, state } of info?.ipns ?? []) {
+    if (!counts.has(name) || state === 'detached') continue
+    err(`${printable(`Removing ${name} detaches /ipns/${address}. ${recordStays}`)}\n`)
+  }
   if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {
     throw new UsageError('not confirmed, so nothing was removed')
   }
