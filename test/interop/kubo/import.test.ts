@@ -74,7 +74,8 @@ async function flipBit (folder: string, text: string): Promise<void> {
     const at = bytes.indexOf(text)
     if (at < 0) continue
     const file = await open(join(blocks, name), 'r+')
-    await file.write(Buffer.of((bytes[at] ?? 0) ^ 1), 0, 1, at).finally(async () => await file.close())
+    await file.write(Buffer.of((bytes[at] ?? 0) ^ 1), 0, 1, at)
+    await file.close()
     return
   }
   throw new Error(`no block contains ${text}`)

@@ -97,7 +97,9 @@ export async function completePart (root: CID, { get, put }: Blocks, options: Ab
       return { link: undefined, gaps: isListed ? gaps : [gap(`none of its entries is complete: ${gaps[0]?.reason}`)] }
     }
     const writer = {
-      put: (block: Block) => void put(block),
+      put: (block: Block): undefined => {
+        put(block)
+      },
       cidOf: cidMaker({ pin: defaultPinOptions, cidVersion: link.cid.version })
     }
     const attributes = encodeAttributes({ kind: 'directory', mode: node.metadata?.mode }, { preserveMode: true })

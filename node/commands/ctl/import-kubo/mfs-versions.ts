@@ -4,6 +4,7 @@
  */
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { timeOf } from '../../../../src/base/encoding/go/json-time.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { newestFirst } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import type { CtlContext } from '../command.ts'
@@ -27,7 +28,10 @@ export const importRequest = (tag: string, extent: Extent): string =>
 /** Lists the temporary pins of a name that were removed in the last 30 days. */
 export async function removedImports ({ client, signal }: CtlContext, name: string): Promise<readonly RemovedImport[]> {
   const pins = await toArray(client.removedPins({ name: temporaryName(name), signal }))
-  return pins.map((pin) => ({ cid: String(pin['cid']), removedAt: timeOf(pin['removed_at'], 'removed_at') ?? 0 }))
+  return pins.map((pin) => ({
+    cid: asText(pin['cid'], 'cid'),
+    removedAt: timeOf(pin['removed_at'], 'removed_at') ?? 0
+  }))
 }
 
 /**
