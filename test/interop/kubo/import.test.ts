@@ -212,6 +212,19 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expectOnlyReads(spy.urls)
   })
 
+  test('does not call kubo dispensable while only it has the target of an IPNS key', async () => {
+    const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    const command = ['import-kubo', '--api', `127.0.0.1:${kubo.ports.api}`, '--keys-exported']
+    const site = await kubo.sh('echo one | ipfs files write --create --parents /www/a; ipfs files stat --hash /www')
+    await kubo.sh(`ipfs key gen www; ipfs name publish --offline --allow-offline --key www ${site}`)
+    expect(await pinswarm(peer, ...command)).toMatchObject({ code: 0 })
+    await kubo.sh('echo two | ipfs files write --create /www/b')
+    expect(await pinswarm(peer, ...command))
+      .toMatchObject({ code: 1, stderr: expect.stringContaining(`ipfs pin add ${site}`) })
+    await kubo.sh(`ipfs pin add ${site}`)
+    expect(await pinswarm(peer, ...command)).toMatchObject({ code: 0 })
+  })
+
   test('repairs a flipped bit when it is repeated, and replaces only the versions of an import', async () => {
     const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
     const { client } = peer

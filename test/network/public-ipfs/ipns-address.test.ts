@@ -60,9 +60,10 @@ describe.runIf(has('network', 'kubo'))(`an IPNS address from kubo${needs('networ
       await old.shell('ipfs name publish --key site --sequence 9000000000 $(ipfs files stat --hash /)')
     )
     await old.shell(`ipfs key export site -o ${keyFile}`)
-    await pinswarm(signer, 'import-kubo', '--share')
+    await pinswarm(signer, 'import-kubo', '--share', '--keys-exported')
     name = /kubo-mfs-\w+/.exec(await pinswarm(signer, 'name', 'ls'))?.[0] ?? expect.unreachable()
     expect(await pinswarm(signer, 'share', name, '--ipns-key', keyFile)).toContain(`/ipns/${address}\n`)
+    expect(await pinswarm(signer, 'import-kubo', '--share')).toMatch(/^(?![^]*The IPNS key)[^]*is stored as/)
     await old.shell('ipfs shutdown')
 
     await pinswarm(signer, 'name', 'put', name, newFile, '--share')

@@ -125,6 +125,15 @@ export class KuboSource {
     })
   }
 
+  /** Returns true if kubo has a block that is in no pin and not in the MFS. Call `otherBytes` first. */
+  async isUnpinned (cid: CID, options: AbortOptions): Promise<boolean> {
+    if (this.#used.has(blockKey(cid))) return false
+    return await this.block(cid, options).then(() => true, (error: unknown) => {
+      if (error instanceof IncompleteFileError) return false
+      throw error
+    })
+  }
+
   /**
    * Estimates the bytes of the blocks that have not been read, and that belong to none of the `unread` pins. Returns
    * undefined if kubo refuses to list its blocks.

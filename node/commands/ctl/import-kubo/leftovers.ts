@@ -17,7 +17,7 @@ export interface Leftovers {
   readonly mfs: string | undefined
   /** The incomplete paths of the MFS. */
   readonly paths: readonly Gap[]
-  /** All keys of kubo. Undefined if it refused to list them. */
+  /** The keys of kubo that the cluster has not taken over. Undefined if it refused to list them. */
   readonly keys: readonly KuboKey[] | undefined
   /** Undefined if kubo refused to list its blocks. */
   readonly unpinnedBytes: number | undefined
@@ -29,7 +29,7 @@ const maxListed = 100
 const initialPath = '/ipfs/QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn'
 
 /** Returns true for a key that the user has created, or has published with. Every kubo has the key `self`. */
-const isInUse = ({ name, path = initialPath }: KuboKey): boolean => name !== 'self' || path !== initialPath
+export const isInUse = ({ name, path = initialPath }: KuboKey): boolean => name !== 'self' || path !== initialPath
 
 /** Indents lines without wrapping them, so that paths and commands can be copied. */
 const indented = (lines: readonly string[]): string => lines.map((line) => `    ${printable(line)}\n`).join('')

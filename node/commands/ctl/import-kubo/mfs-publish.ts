@@ -105,7 +105,7 @@ export async function publishMfs (
     run.progress.warn(
       `warning: --force replaces the current version of ${name}. To get it back, run: ${program} name rollback ${
         quoted(name)
-      } ${versionId(state.current)}`
+      } ${versionId(state.current)}${context.flags.share ? ' --share' : ''}`
     )
   }
   if (flags.dryRun) {

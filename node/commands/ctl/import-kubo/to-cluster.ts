@@ -5,9 +5,11 @@ import { join } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { markPublic } from '../../../../src/api/client/public-sharing.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { metricFromJson } from '../../../../src/api/json/metric.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import type { Settings } from '../../../../src/config/settings/types.ts'
+import { parsePath } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { depthConflict } from '../../../../src/features/backup/archive.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
@@ -22,7 +24,7 @@ import { existingPins, intactPins, untilStored, upload, withoutCopy } from './cl
 import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import type { KuboAccess, KuboInfo } from './kubo-source.ts'
-import type { Leftovers } from './leftovers.ts'
+import { isInUse, type Leftovers } from './leftovers.ts'
 import { planMfs } from './mfs-plan.ts'
 import { publishMfs } from './mfs-publish.ts'
 import { type ClusterImport, reportClusterImport } from './report.ts'
@@ -135,6 +137,28 @@ async function changesSince (
   }
 }
 
+/** Returns the keys that no server of the cluster has taken over. */
+async function remainingKeys ({ client, signal }: ImportContext, keys: Leftovers['keys']): Promise<Leftovers['keys']> {
+  const { ipns = [] } = await clientOf(sharingApi, client, { signal }).sharing()
+  return keys?.filter(({ id }) => !ipns.some(({ address, state }) => address === id && state !== 'detached'))
+}
+
+/** Returns the content to which keys point, and which the import has not copied, such as an earlier state of the MFS. */
+async function unpinnedTargets (
+  { signal }: ImportContext,
+  { kubo }: ImportRun,
+  keys: Leftovers['keys']
+): Promise<Leftovers['pins']> {
+  const targets: Array<Leftovers['pins'][number]> = []
+  for (const { name, path } of keys?.filter(isInUse) ?? []) {
+    const cid = path?.startsWith('/ipfs/') === true ? parsePath(path).root : undefined
+    if (cid === undefined || !await kubo.isUnpinned(cid, { signal })) continue
+    const reason = `it is neither pinned nor in the MFS. To copy it, run \`ipfs pin add ${cid}\`, and repeat the import`
+    targets.push({ cid: cid.toString(), name: `the target of the IPNS key ${name}`, reason })
+  }
+  return targets
+}
+
 async function importAll (context: ImportContext, run: ImportRun, settings: Settings): Promise<ClusterImport> {
   const { flags } = context
   const [kubo, keys] = [await run.kubo.info(), await run.kubo.keys()]
@@ -158,10 +182,14 @@ async function importAll (context: ImportContext, run: ImportRun, settings: Sett
   const unpinnedBytes = await run.kubo.otherBytes([...pins.filter((pin) => !missing.has(pin)), pinWith(root)])
   const failed = failures.length
   const changes = await changesSince(run, root, pins)
+  const leftKeys = await remainingKeys(context, keys)
+  // If the MFS is left out, it is not known which targets are in it.
+  const targets = mfs.left === undefined ? await unpinnedTargets(context, run, leftKeys) : []
+  const leftPins = [...failures, ...changes.pins, ...targets]
   return {
     counts: { pins: pins.length, copied, existing: pins.length - copied - failed, failed, shared },
     storedMfs: mfs.stored,
-    left: { pins: [...failures, ...changes.pins], mfs: mfs.left ?? changes.mfs, paths: plan.gaps, keys, unpinnedBytes },
+    left: { pins: leftPins, mfs: mfs.left ?? changes.mfs, paths: plan.gaps, keys: leftKeys, unpinnedBytes },
     clusterPins: [...inCluster.values()],
     privateCount: unshared.length - shared + Number(mfs.stored?.isShared === false),
     hasFolders: mfs.stored !== undefined || run.mayHaveFolders(pins)
