@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { formatCount } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
 import { syncFolder } from '../../../system/fsync-directory.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
@@ -129,6 +130,15 @@ export async function updateInPlace (context: CtlContext, request: UpdateRequest
       status?.clear()
     })
   err(`${summaryOf(counts)}.${dryRun ? ' This was a dry run, so nothing was changed.' : ''}\n`)
+  const renamed = new Set(deviations.flatMap((each) => each.kind === 'renamed' ? [join(each.path)] : []))
+  const extras = updater.extras.filter((each) => !renamed.has(each.path)).map(({ relative }) => relative.toWellFormed())
+  if (extras.length > 0) {
+    err(
+      `Only on this computer, and left alone: ${
+        printable(shortList(extras))
+      }\nA publish of the folder would add them.\n`
+    )
+  }
   requireExact(
     deviations.map((each) => ({ ...each, entry: each.entry || basename(path) })),
     err,

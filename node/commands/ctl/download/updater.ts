@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { codeOf } from '../../../system/files.ts'
 import { syncFolder } from '../../../system/fsync-directory.ts'
 import { onDisk, reasonOf } from '../upload/files.ts'
@@ -39,6 +40,8 @@ type OpenFolder = Placed<readonly string[]> | undefined
 
 export class Updater {
   readonly deviations: Deviation[] = []
+  /** The local entries that the stored folders do not have. */
+  readonly extras: Array<{ readonly path: string, readonly relative: string }> = []
   receivedBytes = 0
   readonly #root: string
   readonly #options: UpdaterOptions
@@ -92,6 +95,14 @@ export class Updater {
       const present = isDryRun ? await namesIn(slot.path) : await makeFolder(slot, metadata)
       if (!hasMetadata(local, { mode: metadata.mode })) await this.#report('adjusted', entry, true)
       await this.#removeLeftovers(slot.path, present, names)
+      // A file system can ignore the case and the Unicode form of a name.
+      const stored = new Set(names.map(folded))
+      for (const name of present.filter((each) => !stored.has(folded(each)) && !isAbandoned(each))) {
+        this.extras.push({
+          path: join(slot.path, name),
+          relative: entry.relative === '' ? name : `${entry.relative}/${name}`
+        })
+      }
       return { slot, result: present }
     })
   }

@@ -243,3 +243,14 @@ it('lists the versions in which a path changed, and tells how to get it back', a
   expect(await run('name', 'log', `ana/docs/${'c'.repeat(300)}`)).toMatchObject(failure('has the path'))
   expect(await run('name', 'log', 'ana/other')).toMatchObject(failure('does not exist'))
 })
+
+it('names the local entries that the version does not have, because a publish would add them again', async () => {
+  const { publish, succeed, update } = await setUp()
+  await publish({ a: 'one', 'sub/b': 'two', 'sub/c': 'three' })
+  expect((await update('docs')).stderr).not.toContain('Only on this computer')
+  await succeed('name', 'mv', 'docs', 'sub/b', 'b')
+  expect(await update('docs')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('left alone: sub/b\n') as string
+  })
+})
