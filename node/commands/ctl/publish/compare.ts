@@ -106,6 +106,8 @@ export interface Differences {
   /** The CID of the local content. It is that of the version if nothing has changed. */
   readonly root: CID
   readonly changes: AsyncIterable<Change>
+  /** True if `isFull` gives unchanged content of a shared version new CIDs. */
+  readonly endsLinks: boolean
 }
 
 /** Returns the tree of a version's content. `known` has blocks that need not be downloaded. */
@@ -143,10 +145,11 @@ export async function differencesFrom (
   const blockGet: BlockGet = async (cid) => folderBlocks.get(cid.toString()) ?? new Uint8Array()
   const local = { ...storedTree(root.cid, blockGet), blockGet }
   const stored = version && versionTree(context, version, folderBlocks)
-  const { tree } = stored === undefined || isFull
-    ? { tree: local }
-    : await keepUnchanged(context, source, local, stored)
-  return { root: tree.root, changes: changesBetween(stored, tree) }
+  const kept = stored === undefined || (isFull && version?.shared !== true)
+    ? undefined
+    : await keepUnchanged(context, isFull ? { ...source, cache: undefined } : source, local, stored)
+  const tree = isFull ? local : kept?.tree ?? local
+  return { root: tree.root, changes: changesBetween(stored, tree), endsLinks: isFull && kept?.hasKept === true }
 }
 
 /**

@@ -41,8 +41,13 @@ export async function previewLocal (
   const { name, options } = upload
   const hashed = await hashContent(context, upload)
   const base = isReadable ? state?.current : undefined
-  const { root, changes } = await differencesFrom(context, upload, hashed, base, isFull)
+  const { root, changes, endsLinks } = await differencesFrom(context, upload, hashed, base, isFull)
   await printChanges(context, name, changes)
+  if (endsLinks) {
+    context.err(
+      'Warning: --full would give unchanged files or folders new CIDs, and links to their old CIDs would stop working.\n'
+    )
+  }
   conclude(context, { cid: root, size: hashed.root.size }, options, state)
 }
 

@@ -86,7 +86,8 @@ it('compares each file once, and then reads no stored folder that is kept', asyn
 })
 
 it('warns if --full changes the CIDs of a shared name, and says how to restore them', async () => {
-  const { publish, succeed, state, root, changedIn } = await imported([], '--share')
+  const { publish, run, succeed, state, folder, root, changedIn } = await imported([], '--share')
+  expect((await run('publish', folder, '-n', 'docs', '--share', '--full', '--dry-run')).stderr).toContain('new CIDs')
   const { version, stderr } = await publish({}, '--share', '--full')
   expect(await changedIn(version.content)).toContain('kept/large')
   const [, undo = ''] = /gave unchanged files or folders new CIDs.* run: \S+ (.*)/.exec(stderr) ?? []
