@@ -101,7 +101,7 @@ export class ServerFinder<Reply> {
       )
     }
     const reason = cause === undefined
-      ? 'it reaches none. The device may be offline, the servers may be down, or the tab may have been revoked'
+      ? 'it is offline, or reaches only other tabs. Check that this device is online, that a server is running, and that the tab has not been revoked'
       : `none is ready: ${errorText(cause)}. Try again later`
     throw new ApiError(503, `this tab needs a server to ${action}, but ${reason}`, { errorCode: 'peer_unreachable' })
   }
