@@ -1,7 +1,6 @@
 /** Prints the result of an import and the next steps, and throws if the import is incomplete. */
-import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { networkNotes } from '../../../../src/api/client/share-links.ts'
-import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { readSize } from '../../../../src/base/input/size.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
@@ -29,6 +28,7 @@ export interface ClusterImport {
   /** The number of imported pins and names that are not shared. */
   readonly privateCount: number
   readonly hasFolders: boolean
+  readonly sharing: SharingInfo
 }
 
 export interface StoreImport {
@@ -43,8 +43,7 @@ export interface StoreImport {
 /** Describes the steps that keep the links to the imported content working. */
 function linkNotes (
   { flags }: ImportContext,
-  info: SharingInfo,
-  { privateCount, hasFolders }: ClusterImport
+  { privateCount, hasFolders, sharing: info }: ClusterImport
 ): readonly string[] {
   if (!flags.share && !info.serves_all && privateCount > 0) {
     return [
@@ -160,15 +159,14 @@ export async function reportClusterImport (
   run: ImportRun,
   result: ClusterImport
 ): Promise<void> {
-  const { client, flags, signal, out, err } = context
+  const { flags, out, err } = context
   const { counts, storedMfs, clusterPins, left } = result
-  const info = await clientOf(sharingApi, client, { signal }).sharing()
   run.progress.clear()
   await out.value(
     { ...counts, mfs: storedMfs?.name ?? null, dry_run: flags.dryRun, only_in_kubo: leftoverJson(left) },
     () => summary(context, result)
   )
-  if (!flags.dryRun) err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, info, result)))
+  if (!flags.dryRun) err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, result)))
   const safety = !flags.dryRun && run.failed.size === 0 && await safetyOf(context, result)
   const shortage = safety instanceof DamageError ? safety : undefined
   err(leftoverText(context, left, storedMfs))

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { markPublic } from '../../../../src/api/client/public-sharing.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
-import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
+import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { metricFromJson } from '../../../../src/api/json/metric.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import type { Settings } from '../../../../src/config/settings/types.ts'
@@ -138,10 +138,8 @@ async function changesSince (
 }
 
 /** Returns the keys that no server of the cluster has taken over. */
-async function remainingKeys ({ client, signal }: ImportContext, keys: Leftovers['keys']): Promise<Leftovers['keys']> {
-  const { ipns = [] } = await clientOf(sharingApi, client, { signal }).sharing()
-  return keys?.filter(({ id }) => !ipns.some(({ address, state }) => address === id && state !== 'detached'))
-}
+const remainingKeys = (keys: Leftovers['keys'], { ipns = [] }: SharingInfo): Leftovers['keys'] =>
+  keys?.filter(({ id }) => !ipns.some(({ address, state }) => address === id && state !== 'detached'))
 
 /** Returns the content to which keys point, and which the import has not copied, such as an earlier state of the MFS. */
 async function unpinnedTargets (
@@ -160,7 +158,7 @@ async function unpinnedTargets (
 }
 
 async function importAll (context: ImportContext, run: ImportRun, settings: Settings): Promise<ClusterImport> {
-  const { flags } = context
+  const { client, flags, signal } = context
   const [kubo, keys] = [await run.kubo.info(), await run.kubo.keys()]
   const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
   const root = await run.kubo.mfsRoot()
@@ -182,7 +180,8 @@ async function importAll (context: ImportContext, run: ImportRun, settings: Sett
   const unpinnedBytes = await run.kubo.otherBytes([...pins.filter((pin) => !missing.has(pin)), pinWith(root)])
   const failed = failures.length
   const changes = await changesSince(run, root, pins)
-  const leftKeys = await remainingKeys(context, keys)
+  const sharing = await clientOf(sharingApi, client, { signal }).sharing()
+  const leftKeys = remainingKeys(keys, sharing)
   // If the MFS is left out, it is not known which targets are in it.
   const targets = mfs.left === undefined ? await unpinnedTargets(context, run, leftKeys) : []
   const leftPins = [...failures, ...changes.pins, ...targets]
@@ -192,7 +191,8 @@ async function importAll (context: ImportContext, run: ImportRun, settings: Sett
     left: { pins: leftPins, mfs: mfs.left ?? changes.mfs, paths: plan.gaps, keys: leftKeys, unpinnedBytes },
     clusterPins: [...inCluster.values()],
     privateCount: unshared.length - shared + Number(mfs.stored?.isShared === false),
-    hasFolders: mfs.stored !== undefined || run.mayHaveFolders(pins)
+    hasFolders: mfs.stored !== undefined || run.mayHaveFolders(pins),
+    sharing
   }
 }
 
