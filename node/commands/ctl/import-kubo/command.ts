@@ -20,8 +20,8 @@ write, nor a complete version with a partial one.
 The output ends with what only kubo still has. Exit code 0 means that kubo's repository can be deleted: all pins and the
 MFS are hashed and safe, and no IPNS key remains to be exported. Unpinned data is reported, but is not copied and does
 not change the exit code. Exit code 1 means that a pin, all or part of the MFS, or a key is only in kubo, or that a step
-failed. Exit code 4 means that everything was copied, but has too few copies. With --dry-run, --prepare or --switch, exit
-code 0 never means that the repository can be deleted.
+failed. Exit code 4 means that everything was copied, but has too few copies, or that the server cannot tell whether it
+is safe. With --dry-run, --prepare or --switch, exit code 0 never means that the repository can be deleted.
 
 With --prepare and --switch, moves a server of a cluster from its kubo to the embedded store, and does not change the
 cluster's files. Run it on that machine, which may still run Go IPFS Cluster: first with --prepare, and then, after you

@@ -1,5 +1,6 @@
 /** Prints the result of an import and the next steps, and throws if the import is incomplete. */
 import { networkNotes } from '../../../../src/api/client/share-links.ts'
+import { isConclusive } from '../../../../src/api/client/verdict.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { readSize } from '../../../../src/base/input/size.ts'
@@ -9,7 +10,7 @@ import { DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { wrapped } from '../format/table.ts'
 import { PartlyFailedError } from '../many.ts'
-import { requireSafe } from '../verdict.ts'
+import { shortageError, type VerdictContext, verdictOf } from '../verdict.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import { leftoverJson, type Leftovers, leftoverText, obstacles } from './leftovers.ts'
@@ -106,33 +107,15 @@ function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonl
   return [`warning: the cluster already had ${expiring} with an expiry, which remains. See "${program} pin set".`]
 }
 
-/** Throws if pins have too few holders. A server of an earlier release can tell no more. */
-function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void {
-  const count = pins.filter(({ allocations, replicationFactorMin }) => allocations.length < replicationFactorMin).length
-  if (count === 0) return
-  throw new DamageError(
-    `${plural(count, 'pin has', 'pins have')} too few copies, because too few machines are online and have space. `
-      + `Add machines with "${program} invite"`
+/** Waits until these pins are safe. Returns the error for exit code 4 if they are not, or if the server cannot tell. */
+export async function safetyError (context: VerdictContext, cids: readonly string[]): Promise<Error | undefined> {
+  const verdict = await verdictOf(context, cids)
+  if (verdict !== undefined && verdict.short.length > 0) return shortageError(verdict)
+  if (isConclusive(verdict)) return undefined
+  const remedy = verdict === undefined ? 'with a server that runs pinswarm 0.6.0 or later' : 'when it can tell'
+  return new DamageError(
+    `the content is stored, but this machine cannot tell whether it is safe. Keep kubo's repository, and repeat the import ${remedy}`
   )
-}
-
-/** Waits until the imported content is safe. Returns false if the server cannot tell, or the error for too few copies. */
-async function safetyOf (
-  context: ImportContext,
-  { clusterPins, storedMfs }: ClusterImport
-): Promise<boolean | DamageError> {
-  const cids = [
-    ...clusterPins.map(({ cid }) => cid.toString()),
-    ...storedMfs?.version === undefined ? [] : [storedMfs.version]
-  ]
-  try {
-    const isSafe = await requireSafe(context, cids)
-    if (!isSafe) requireCopies(context, clusterPins)
-    return isSafe
-  } catch (error) {
-    if (error instanceof DamageError) return error
-    throw error
-  }
 }
 
 function mfsNote ({ flags }: ImportContext, { name, isShared, olderVersion }: StoredMfs, { paths }: Leftovers): string {
@@ -167,13 +150,13 @@ export async function reportClusterImport (
     () => summary(context, result)
   )
   if (!flags.dryRun) err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, result)))
-  const safety = !flags.dryRun && run.failed.size === 0 && await safetyOf(context, result)
-  const shortage = safety instanceof DamageError ? safety : undefined
+  const cids = [...clusterPins.map(({ cid }) => cid.toString()), storedMfs?.version].filter((cid) => cid !== undefined)
+  const unsafe = flags.dryRun || run.failed.size > 0 ? undefined : await safetyError(context, cids)
   err(leftoverText(context, left, storedMfs))
   if (flags.dryRun) err(wrapped("This was a dry run, and nothing was copied. Keep kubo's repository."))
   const remaining = obstacles(context, left)
   if (remaining !== undefined) {
-    if (shortage !== undefined) err(wrapped(`warning: ${shortage.message}.`))
+    if (unsafe !== undefined) err(wrapped(`warning: ${unsafe.message}.`))
     throw new PartlyFailedError(
       `the import ${
         flags.dryRun ? 'would leave' : 'has left'
@@ -181,13 +164,9 @@ export async function reportClusterImport (
     )
   }
   requireComplete(run)
-  if (shortage !== undefined) throw shortage
+  if (unsafe !== undefined) throw unsafe
   if (flags.dryRun) return
-  err(wrapped(
-    safety === true
-      ? "kubo's pins and MFS are hashed and safe in the cluster. You can delete its repository."
-      : "kubo's pins and MFS are hashed and stored. Keep its repository until `pinswarm ls` shows them as safe."
-  ))
+  err(wrapped("kubo's pins and MFS are hashed and safe in the cluster. You can delete its repository."))
 }
 
 export async function reportStoreImport (

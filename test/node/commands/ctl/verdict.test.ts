@@ -2,6 +2,8 @@
 import { join } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
 import { runClient } from '../../../../node/commands/client.ts'
+import { DamageError } from '../../../../node/commands/ctl/command.ts'
+import { safetyError } from '../../../../node/commands/ctl/import-kubo/report.ts'
 import { requireSafe } from '../../../../node/commands/ctl/verdict.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient } from '../../../../src/api/client.ts'
@@ -69,11 +71,12 @@ describe.each([['safe', 0], ['unknown', 2], ['unsupported', 2]] as const)('if th
     expect([result.code, result.stderr.includes('has its minimum number of copies')]).toEqual([1, state === 'safe'])
   })
 
-  it(`restore and import-kubo ${code === 0 ? 'rely on the verdict' : 'count the holders themselves'}`, async () => {
+  it(`restore and import-kubo ${code === 0 ? 'rely on the verdict' : 'get no verdict, which fails the import'}`, async () => {
     const { base, publish } = await serverThatReports(state)
     const { version } = await publish({ note: 'text' })
     const client = new ClusterClient({ url: base }).json
     const context = { client, program: 'pinswarm', signal: new AbortController().signal, err: () => {} }
     expect(await requireSafe(context, [version.cid])).toBe(code === 0)
+    expect(await safetyError(context, [version.cid])).toEqual(code === 0 ? undefined : expect.any(DamageError))
   })
 })
