@@ -31,8 +31,6 @@ async function newKubo (): Promise<TestKubo> {
   const env = { ...process.env, ...kuboEnv(kubo.folder) }
   const sh: TestKubo['sh'] = async (script) =>
     (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout.trim()
-  // A new repository has a pin of the empty folder.
-  await sh('ipfs pin ls -q | ipfs pin rm')
   return { ...kubo, sh }
 }
 
@@ -335,6 +333,8 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
 
   test('switches a server to the embedded store only when it is stopped and has every block', async () => {
     const kubo = await newKubo()
+    // A new repository has a pin of the empty folder. A switch copies it, because the pinset may have it.
+    await kubo.sh('ipfs pin ls -q | ipfs pin rm')
     const spy = await spyOn(kubo)
     const [first = '', firstChunk = '', lastChunk = ''] =
       (await kubo.sh("cid=$(seq 300000 | ipfs add -Q); echo $cid; ipfs refs $cid | sed -n '1p;$p'"))

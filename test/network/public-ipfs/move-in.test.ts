@@ -94,8 +94,8 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
     await peer.start()
     report(await peer.run([program, ...args]))
     report(`the import, with its restart, took ${((performance.now() - start) / 1000).toFixed(0)} s`)
-    // The listing also has the album, the MFS, and the empty folder that a new kubo pins.
-    expect((await peer.ctl('status', '--filter', 'pinned')).match(/PINNED/g)).toHaveLength(pinCount + largeCount + 3)
+    // The listing also has the album and the MFS.
+    expect((await peer.ctl('status', '--filter', 'pinned')).match(/PINNED/g)).toHaveLength(pinCount + largeCount + 2)
     expect(await peer.run(documented('docs/from-kubo.md', 'pinswarm ls'))).toMatch(
       /album[^]*kubo-mfs-|kubo-mfs-[^]*album/
     )
@@ -108,7 +108,7 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
     await editConfig(peer, 'ipfs_connector.helia', documentedKeys('docs/from-kubo.md', 'announce_entries'))
     await peer.start()
     await peer.run(documented('docs/from-kubo.md', 'import-kubo --share'))
-    const roots = pinCount + largeCount + 3
+    const roots = pinCount + largeCount + 2
     await vi.waitFor(async () => {
       expect(await announcements()).toMatchObject({ roots, announced: roots, entries: { total: 6, announced: 6 } })
     }, patiently)

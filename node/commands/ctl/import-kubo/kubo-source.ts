@@ -1,5 +1,5 @@
 /** Reads the pins, blocks and key names of a kubo. No request changes it, or makes it fetch from its network. */
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { FingerprintSet } from '../../../../src/base/collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../../../src/base/component.ts'
 import { errorText } from '../../../../src/base/component.ts'
@@ -51,6 +51,9 @@ export interface KuboKey {
   /** The path in kubo's own record for the key. Undefined if it has none that is still valid. */
   readonly path: string | undefined
 }
+
+/** The empty folder, which `ipfs init` pins, and publishes under the key `self`. */
+export const initialFolder = CID.parse('QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn')
 
 /** The number of roots whose blocks are listed with one request. */
 const refsBatch = 50
@@ -139,6 +142,7 @@ export class KuboSource {
    * undefined if kubo refuses to list its blocks.
    */
   async otherBytes (unread: readonly Pin[]): Promise<number | undefined> {
+    this.#used.add(blockKey(initialFolder))
     for (const { cid } of unread) this.#used.add(blockKey(cid))
     const roots = unread.filter(({ maxDepth }) => maxDepth < 0).map(({ cid }) => `&arg=${cid}`)
     return await this.#unlessRefused(async () => {

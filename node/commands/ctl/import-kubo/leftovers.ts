@@ -8,7 +8,7 @@ import { humanBytes } from '../format/humanize.ts'
 import { wrapped } from '../format/table.ts'
 import type { Gap } from './complete-part.ts'
 import type { ImportContext } from './context.ts'
-import type { KuboKey } from './kubo-source.ts'
+import { initialFolder, type KuboKey } from './kubo-source.ts'
 import type { StoredMfs } from './mfs-publish.ts'
 
 export interface Leftovers {
@@ -25,8 +25,7 @@ export interface Leftovers {
 
 /** The most pins, and the most paths, that the text lists. */
 const maxListed = 100
-/** The path of the empty folder, which `ipfs init` publishes under the key `self`. */
-const initialPath = '/ipfs/QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn'
+const initialPath = `/ipfs/${initialFolder}`
 
 /** Returns true for a key that the user has created, or has published with. Every kubo has the key `self`. */
 export const isInUse = ({ name, path = initialPath }: KuboKey): boolean => name !== 'self' || path !== initialPath

@@ -23,7 +23,7 @@ import { apiOrigin } from './api-address.ts'
 import { existingPins, intactPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
-import type { KuboAccess, KuboInfo } from './kubo-source.ts'
+import { initialFolder, type KuboAccess, type KuboInfo, type KuboSource } from './kubo-source.ts'
 import { isInUse, type Leftovers } from './leftovers.ts'
 import { planMfs } from './mfs-plan.ts'
 import { publishMfs } from './mfs-publish.ts'
@@ -119,6 +119,10 @@ async function shareAll ({ client }: ImportContext, run: ImportRun, pins: readon
   return count
 }
 
+/** Lists kubo's pins, without the one that every new kubo has. */
+const userPins = async (kubo: KuboSource): Promise<readonly Pin[]> =>
+  (await kubo.pins()).filter(({ cid, name }) => name !== '' || !cid.equals(initialFolder))
+
 const leftPin = ({ cid, name }: Pin, reason: string) => ({ cid: cid.toString(), name, reason })
 
 /** Returns what kubo has gained since it was listed. An import can take hours. */
@@ -130,7 +134,7 @@ async function changesSince (
   const keyOf = ({ cid, maxDepth }: Pin): string => `${cid}/${maxDepth}`
   const listed = new Set(pins.map(keyOf))
   return {
-    pins: (await kubo.pins()).filter((pin) => !listed.has(keyOf(pin))).map((pin) =>
+    pins: (await userPins(kubo)).filter((pin) => !listed.has(keyOf(pin))).map((pin) =>
       leftPin(pin, 'it was pinned during the import')
     ),
     mfs: root.equals(await kubo.mfsRoot()) ? undefined : 'it has changed during the import. Repeat the import'
@@ -160,7 +164,7 @@ async function unpinnedTargets (
 async function importAll (context: ImportContext, run: ImportRun, settings: Settings): Promise<ClusterImport> {
   const { client, flags, signal } = context
   const [kubo, keys] = [await run.kubo.info(), await run.kubo.keys()]
-  const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
+  const pins = (await userPins(run.kubo)).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
   const root = await run.kubo.mfsRoot()
   const plan = await planMfs(context, run, { root, id: kubo.id, keys, pins })
   const wanted = [...new Set([...pins, ...plan.step === undefined ? [] : [plan.step.pin]])]
