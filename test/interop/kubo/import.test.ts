@@ -253,10 +253,15 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect(await pinswarm(peer, 'ipfs', 'verify', '--full')).toMatchObject({ code: 0 })
 
     const third = await write('third')
-    const refused = await pinswarm(peer, ...command)
+    // Without --mfs-name, the import finds the name by its older version.
+    const withoutName = command.slice(0, -2)
+    const refused = await pinswarm(peer, ...withoutName)
     expect([refused.code, await current()]).toEqual([1, edited])
     expect(refused.stderr).toContain('not known to come from this kubo')
     expect([(await pinswarm(peer, ...command, '--force')).code, await current()]).toEqual([0, third])
+    await pinswarm(peer, ...withoutName, '--mfs-name', 'copy')
+    expect(await pinswarm(peer, ...withoutName))
+      .toMatchObject({ code: 1, stderr: expect.stringContaining('several names: copy, files') })
   })
 
   test('finds a flipped bit in the copy of another machine, although its own is intact', async () => {

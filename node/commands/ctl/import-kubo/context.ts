@@ -32,7 +32,10 @@ export const clusterFlags = {
   ),
   share: toggle('make every pin of kubo, and its MFS, public'),
   copies: pinFlags.copies,
-  mfsName: optional('name', "the name for kubo's MFS (default: kubo-mfs- and the end of kubo's ID)"),
+  mfsName: optional(
+    'name',
+    "the name for kubo's MFS (default: that of an earlier import, or else kubo-mfs- and the end of kubo's ID)"
+  ),
   noMfs: toggle("leave out kubo's MFS; the exit code is then 1, unless the MFS is empty"),
   keysExported: toggle('confirm that you have exported the IPNS keys of kubo that you need'),
   dryRun: toggle('read kubo, report what would be copied and what would not, and change nothing')

@@ -1,6 +1,7 @@
 /** Decides which part of kubo's MFS can be stored, and whether it may become the current version of its name. */
 import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { entryLinks } from '../../../../src/content/ipfs/dag/entry-walk.ts'
 import { type BlockGet, PathNotFoundError, resolvePath } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
@@ -11,13 +12,14 @@ import { IncompleteFileError } from '../../../../src/features/backup/archive.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
+import { UsageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { findName } from '../lookup/requests.ts'
 import { type CompletePart, completePart, type Gap } from './complete-part.ts'
 import { copiesOf, type ImportContext } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import type { KuboKey } from './kubo-source.ts'
-import { importedExtent, removedImports, temporaryName } from './mfs-versions.ts'
+import { importedExtent, importedNames, removedImports, temporaryName } from './mfs-versions.ts'
 
 export interface KuboContent {
   readonly root: CID
@@ -52,18 +54,27 @@ export interface MfsPlan {
 const tagsOf = ({ id, keys = [] }: KuboContent): readonly string[] =>
   [id, ...keys.map((key) => base58btc.baseEncode(CID.parse(key.id).multihash.bytes))].map((each) => each.slice(-8))
 
-/** Finds the name for the MFS. With the ID in the name, the MFS of a second kubo does not replace that of the first. */
+/**
+ * Finds the name for the MFS. Without `--mfs-name`, that is the name that an earlier import has used. A new name contains
+ * kubo's ID, so that the MFS of a second kubo does not replace that of the first.
+ */
 async function findTarget (
   context: ImportContext,
   tags: readonly string[]
-): Promise<{ readonly name: string, readonly state?: NameState }> {
+): Promise<{ readonly name: string, readonly state: NameState | undefined }> {
   const { mfsName } = context.flags
   const names = mfsName === undefined ? tags.map((tag) => `kubo-mfs-${tag}`) : [parseName(mfsName)]
   for (const name of new Set(names)) {
     const state = await findName(context, name)
     if (state !== undefined) return { name, state }
   }
-  return { name: names[0] ?? '' }
+  const earlier = mfsName === undefined ? await importedNames(context, tags) : []
+  if (earlier.length > 1) {
+    const list = printable(earlier.map(({ name }) => name).sort().join(', '))
+    throw new UsageError(`earlier imports have stored kubo's MFS under several names: ${list}. Choose with --mfs-name`)
+  }
+  const [state] = earlier
+  return { name: state?.name ?? names[0] ?? '', state }
 }
 
 async function isEmpty (context: ImportContext, run: ImportRun, root: CID): Promise<boolean> {

@@ -8,6 +8,7 @@ import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { newestFirst } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import type { CtlContext } from '../command.ts'
+import { namedPins } from '../lookup/named-pins.ts'
 
 /** Whether an imported version had all of kubo's MFS. */
 export type Extent = 'complete' | 'partial'
@@ -24,6 +25,22 @@ export const temporaryName = (name: string): string => `${name} (being imported)
 /** Returns a new request ID for a version from the kubo whose ID ends in `tag`. */
 export const importRequest = (tag: string, extent: Extent): string =>
   `import-kubo-${tag}-${extent}-${crypto.randomUUID().slice(-12)}`
+
+/** Returns the tag and the extent in the request ID of a version, or undefined if no import has marked it. */
+function markOf ({ request }: NameVersion): { readonly tag: string, readonly extent: Extent } | undefined {
+  const [, tag, extent] = /^import-kubo-(\w+)-(complete|partial)-/.exec(request) ?? []
+  return tag === undefined ? undefined : { tag, extent: extent === 'partial' ? 'partial' : 'complete' }
+}
+
+/** Lists the names that have a version from the kubo with one of these tags. */
+export async function importedNames (context: CtlContext, tags: readonly string[]): Promise<readonly NameState[]> {
+  const isImported = (version: NameVersion): boolean => tags.some((tag) => tag === markOf(version)?.tag)
+  const names: NameState[] = []
+  for await (const { published } of namedPins(context)) {
+    if (published?.versions.some(isImported) === true) names.push(published)
+  }
+  return names
+}
 
 /** Lists the temporary pins of a name that were removed in the last 30 days. */
 export async function removedImports ({ client, signal }: CtlContext, name: string): Promise<readonly RemovedImport[]> {
@@ -46,9 +63,9 @@ export function importedExtent (
 ): Extent | undefined {
   const history = [version, ...versions.filter((each) => newestFirst(version, each) < 0)]
   const previous = history.find(({ content }) => content !== version.content)
-  for (const { request } of previous === undefined ? history : history.slice(0, history.indexOf(previous))) {
-    const [, tag, extent] = /^import-kubo-(\w+)-(complete|partial)-/.exec(request) ?? []
-    if (tag !== undefined) return !tags.includes(tag) ? undefined : extent === 'partial' ? 'partial' : 'complete'
+  for (const each of previous === undefined ? history : history.slice(0, history.indexOf(previous))) {
+    const mark = markOf(each)
+    if (mark !== undefined) return tags.includes(mark.tag) ? mark.extent : undefined
   }
   // Release 0.5.0 set no mark. It removed its temporary pin of the content right after it had published the version.
   const since = previous === undefined ? 0 : previous.time ?? previous.number
