@@ -103,9 +103,11 @@ export async function publishMfs (
   }
   if (isNew && state !== undefined && isEdited) {
     run.progress.warn(
-      `warning: --force replaces the current version of ${name}. To get it back, run: ${program} name rollback ${
-        quoted(name)
-      } ${versionId(state.current)}${context.flags.share ? ' --share' : ''}`
+      `warning: --force ${
+        flags.dryRun ? 'would replace' : 'replaces'
+      } the current version of ${name}. To get it back, run: ${program} name rollback ${quoted(name)} ${
+        versionId(state.current)
+      }${flags.share ? ' --share' : ''}`
     )
   }
   if (flags.dryRun) {
