@@ -10,6 +10,7 @@ import { canonicalKey } from '../../../../../src/base/encoding/ipns-key.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { parseName } from '../../../../../src/content/versions/syntax.ts'
 import { type CtlContext, UsageError } from '../../command.ts'
+import { failOn } from '../../lists/lists.ts'
 import { withoutPrefix } from '../../lookup/resolve.ts'
 import { infoOf, printNotes } from './targets.ts'
 
@@ -113,7 +114,10 @@ export async function shareWithIpns (
   printNotes(context, [recordStays, ...info.announce === undefined ? [unannounced] : []])
 }
 
-/** Detaches the keys of names or addresses. The names need not exist any longer. */
+/**
+ * Detaches this machine's keys of names or addresses. The names need not exist any longer. Throws if another server
+ * signs for one of them too.
+ */
 export async function detachKeys (context: CtlContext, args: readonly string[]): Promise<void> {
   const info = await infoOf(context)
   const calls = ipnsCalls(context, info)
@@ -121,16 +125,24 @@ export async function detachKeys (context: CtlContext, args: readonly string[]):
     const found =
       info.ipns?.filter(({ name, address }) => address === addressIn(text) || name === parseName(withoutPrefix(text)))
         ?? []
-    const own = found.filter((each) => !isRemote(each))
-    if (own.length > 0) return own
+    if (!found.every(isRemote)) return found
     const remedy = found[0] === undefined
       ? '`share --status` lists the addresses'
       : `Run this command on ${found[0].signer}`
     throw new UsageError(printable(`this machine has no IPNS key for ${text}. ${remedy}`))
   })
-  for (const { name, address } of addresses) {
+  for (const { name, address } of addresses.filter((each) => !isRemote(each))) {
     await calls.ipnsDetach({ address })
-    await context.out.value({ name, address }, () => `/ipns/${address} no longer follows ${printable(name)}\n`)
+    await context.out.value(
+      { name, address },
+      () => `This machine no longer signs /ipns/${address} for ${printable(name)}.\n`
+    )
   }
   printNotes(context, ['The key stays on the server, and the other links keep working.', recordStays])
+  failOn(
+    addresses.filter(isRemote).map(({ address, signer }) =>
+      printable(`${signer} still signs /ipns/${address} (to end that, run this command there)`)
+    ),
+    'was detached'
+  )
 }
