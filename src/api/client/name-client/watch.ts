@@ -1,7 +1,7 @@
-/** Follows the state of a name: reads it once for each connection, and then applies the events of the pinset to it. */
+/** Follows the state of a name: reads it for each connection, and then applies the events of the pinset to it. */
 import { backoffTime } from '../../../base/async/backoff.ts'
 import type { AbortOptions, Clock } from '../../../base/component.ts'
-import { stateOf } from '../../../content/versions/history.ts'
+import { replaces, stateOf } from '../../../content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../content/versions/names.ts'
 import { hasUnknownFormat, versionOf } from '../../../content/versions/record.ts'
 import { parseName, versionPrefix } from '../../../content/versions/syntax.ts'
@@ -10,8 +10,8 @@ import type { NameCalls } from '../names.ts'
 import type { Notice, SharedEvents } from '../shared-events.ts'
 
 export interface WatchComponents {
-  readonly events: SharedEvents
-  readonly calls: NameCalls
+  readonly events: Pick<SharedEvents, 'notices'>
+  readonly calls: Pick<NameCalls, 'get'>
   readonly clock: Clock
   /** Returns true if the peer runs in this program and has stopped, so that reconnecting is pointless. */
   readonly isStopped?: (() => boolean) | undefined
@@ -25,19 +25,36 @@ const pollInterval = 1000
 /** The versions of a name, by CID. */
 type Versions = Map<string, NameVersion>
 
-/** Applies a notice to the versions of a name. Returns `unknown` if the name must be read again. */
-function apply (name: string, versions: Versions, notice: Notice): 'changed' | 'unchanged' | 'unknown' {
-  const remove = (cid: string) => versions.delete(cid) ? 'changed' : 'unchanged'
-  if (notice.type === 'pin:removed') return remove(notice.data)
+/**
+ * The result of applying a notice to the versions. With `unknown`, the name must be read again.
+ *
+ * A peer that catches up emits its changes in any order. The removal of a head, and a version that skips others, are
+ * therefore not applied, because the name could appear to be missing, or to have an old version, for a moment.
+ */
+type Outcome = 'changed' | 'unchanged' | 'unknown'
+
+function remove (versions: Versions, cid: string): Outcome {
+  const version = versions.get(cid)
+  if (version === undefined) return 'unchanged'
+  versions.delete(cid)
+  return [...versions.values()].some((other) => replaces(other, version)) ? 'changed' : 'unknown'
+}
+
+function add (versions: Versions, version: NameVersion): Outcome {
+  const newest = Math.max(0, ...Array.from(versions.values(), ({ number }) => number))
+  versions.set(version.cid, version)
+  return Object.values(version.seen).some((number) => number > newest) ? 'unknown' : 'changed'
+}
+
+function apply (name: string, versions: Versions, notice: Notice): Outcome {
+  if (notice.type === 'pin:removed') return remove(versions, notice.data)
   if (notice.type !== 'pin:added') return 'unknown'
   const pin = notice.data
   const isOfName = pin.name === versionPrefix + name
   if (isOfName && hasUnknownFormat(pin)) return 'unknown'
   // A pin stops being a version if it is replaced by a direct pin, or by one with another name or without its record.
   const version = isOfName && pin.maxDepth < 0 ? versionOf(pin) : undefined
-  if (version === undefined) return remove(pin.cid.toString())
-  versions.set(version.cid, version)
-  return 'changed'
+  return version === undefined ? remove(versions, pin.cid.toString()) : add(versions, version)
 }
 
 /** Yields the state of a name whenever it may have changed, until the connection closes. */

@@ -3,10 +3,15 @@ import { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished } from 'vitest'
 import { createLocalApi } from '../../../../src/api/api.ts'
 import { ClusterClient, localTransport, type Transport } from '../../../../src/api/client.ts'
+import { watchName } from '../../../../src/api/client/name-client/watch.ts'
+import type { Notice } from '../../../../src/api/client/shared-events.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
+import { stateOf } from '../../../../src/content/versions/history.ts'
+import { versionOf } from '../../../../src/content/versions/record.ts'
 import { shareKey } from '../../../../src/model/pin/sharing.ts'
 import { RandomSource } from '../../../chaos/simulation/scenario.ts'
+import { collect, ManualClock } from '../../../contract/values.ts'
 import { versionPin } from '../../content/versions/versions.ts'
 import { EditingCluster } from '../editing/editing-cluster.ts'
 
@@ -79,6 +84,23 @@ it.for([1, 2, 3, 4, 5])('yields what get returns, whatever happens to the pins (
   }
   end.abort()
   await watching
+})
+
+it.for(['removal', 'addition'])('yields no intermediate state of a catch-up (%s first)', async (first) => {
+  // A peer that has caught up shows the whole new state at once, and then emits the differences in any order.
+  const pinOf = (number: number) => versionPin({ number, seen: { a: number - 1 } })
+  const [old, middle, last] = [pinOf(1), pinOf(3), pinOf(4)]
+  const changes: Notice[] = [{ type: 'pin:removed', data: old.cid.toString() }, { type: 'pin:added', data: middle }]
+  let pins = [old]
+  async function* notices (): AsyncGenerator<readonly Notice[]> {
+    yield [{ type: 'subscribed' }]
+    pins = [middle, last]
+    for (const change of first === 'removal' ? changes : changes.toReversed()) yield [change]
+    yield [{ type: 'pin:added', data: last }]
+  }
+  const calls = { get: async () => stateOf(pins.flatMap((pin) => versionOf(pin) ?? [])) }
+  const components = { events: { notices }, calls, clock: new ManualClock(), isStopped: () => true }
+  expect((await collect(watchName(components, 'notes'))).map((state) => state?.current.number)).toEqual([1, 4])
 })
 
 it('fails when a later release writes the name', async () => {
