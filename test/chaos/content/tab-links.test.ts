@@ -5,6 +5,7 @@ import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import { nameRoutesFor } from '../../../src/api/routes/names.ts'
 import { tokenIn } from '../../../src/features/sharing/private-links/token.ts'
 import { isShared, shareKey } from '../../../src/model/pin/sharing.ts'
+import type { TrustPolicy } from '../../../src/pinset/consensus/consensus.ts'
 import { tabNames } from '../../../web/features/publishing/tab-names.ts'
 import { tabSharingRoutes } from '../../../web/features/sharing/tab-sharing.ts'
 import { collect } from '../../contract/values.ts'
@@ -119,6 +120,20 @@ it('shares a file whose pin has not left the tab yet', async () => {
     const { run, client, servedBy } = scene
     await run(client.pin('bafkqaaa'))
     expect(await servedBy((await run(client.links.create({ cid: 'bafkqaaa' }))).url)).toEqual([true, true])
+  })
+})
+
+it('does not report a file as private if the server has not learned that it is public', async () => {
+  await withTab({ memberList: true }, async ({ script, run, servers: [, { consensus, peer }], client }) => {
+    // The server responds to calls, but receives no changes of the pinset.
+    const policy = consensus.trust.policy as TrustPolicy
+    const mocks = [vi.spyOn(policy, 'holds').mockReturnValue(true), vi.spyOn(policy, 'released').mockResolvedValue()]
+    await run(client.pin(cid, { metadata: { [shareKey]: cid } }))
+    await expect(run(client.unshare(cid))).rejects.toThrow('may still be public')
+    for (const mock of mocks) mock.mockRestore()
+    await script.wait(2 * minute)
+    expect(isShared(await peer.pinGet(file.root))).toBe(true)
+    expect(await run(client.unshare(cid))).toBe(true)
   })
 })
 

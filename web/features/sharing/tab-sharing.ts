@@ -16,11 +16,11 @@ import type { RestRoute } from '../../../src/api/routes/route.ts'
 import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
 import type { LinkService } from '../../../src/api/sharing/link-service.ts'
 import { markRequest, replyOf, toText } from '../../../src/api/sharing/messages.ts'
-import { errorText } from '../../../src/base/component.ts'
+import { type AbortOptions, errorText } from '../../../src/base/component.ts'
 import type { Codec } from '../../../src/base/encoding/json-codec.ts'
 import { currentHeads, reachesHeads } from '../../../src/cluster/members/known-changes.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
-import { shareKey } from '../../../src/model/pin/sharing.ts'
+import { isShared, shareKey } from '../../../src/model/pin/sharing.ts'
 import type { SharingMessage } from '../../../src/network/rpc/methods.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
 import { isRefusal, ServerFinder } from '../server-finder.ts'
@@ -86,6 +86,14 @@ function forwardedLinks (tab: ClusterPeer, servers: Servers): LinkService {
   }
 }
 
+/** A server that has not received the mark of a pin finds nothing to unshare, and the pin stays public. */
+const notInSync = 'the file may still be public, because this tab and the server are not in sync. Try again in a moment'
+
+async function isSharedHere ({ context }: ClusterPeer, cid: string, options: AbortOptions): Promise<boolean> {
+  const pin = await context.consensus.log.pinset.get(cidParameter(cid), options)
+  return pin !== undefined && isShared(pin)
+}
+
 /**
  * Serves the edits that only share or unshare the given CIDs. Any other edit gets 404, as from a peer without this
  * route. Callers then replace the pin instead, which also works offline.
@@ -106,7 +114,9 @@ const markRoute = (tab: ClusterPeer, servers: Servers): RestRoute =>
         .catch(failure('Check whether the file is public'))
       // Wait briefly for the change to come back, so that the caller's next read shows it.
       await reachesHeads(tab.context, heads, { signal })
-      yield replyOf(editingApi.pinSet.lines, json)
+      const result = replyOf(editingApi.pinSet.lines, json)
+      const isDoubtful = mark === null && result.outcome === 'unchanged' && await isSharedHere(tab, cid, { signal })
+      yield isDoubtful ? { cid, outcome: 'failed' as const, error: notInSync } : result
     }
   })
 
