@@ -1,7 +1,7 @@
 /**
  * Shares one event stream among all subscriptions of a client, because a browser opens at most six HTTP/1.1 connections
  * to a server. The stream asks only for the events that the subscriptions need. If a new subscription needs more, a
- * wider stream replaces it.
+ * wider stream replaces it. A stream is never narrowed, and closes when the last subscription ends.
  */
 import { Channel } from '../../base/async/bounded-queue.ts'
 import { onAbort, startTimer } from '../../base/async/signals.ts'

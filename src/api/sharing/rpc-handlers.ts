@@ -29,7 +29,8 @@ export interface TabHost {
 
 /**
  * Returns the identity of a caller who may share, and throws for any other. A listed reader or revoked peer is refused
- * even in an open cluster, where `trusted_peers` may admit it.
+ * even in an open cluster, where `trusted_peers` may admit it. There, the check guards only the private links: any
+ * trusted peer can make a pin or a name public through the pinset.
  */
 function identify ({ peer: { context: { consensus, monitor } }, list }: TabHost, caller: PeerId): Creator {
   const id = caller.toString()
