@@ -204,6 +204,13 @@ export class Holders {
     return 'unknown' in copy || copy.state === 'pinned'
   }
 
+  /** Returns true if the peer had failed to pin the content, and has succeeded after the monotonic time `since`. */
+  async hasRecovered (peer: PeerId, cid: CID, since: number, options: AbortOptions): Promise<boolean> {
+    if (!this.verifies(peer)) return false
+    const copy = await this.#query(peer, { cid, hash: false, maxAge: confirmationLifetime }, true, options)
+    return !('unknown' in copy) && (copy.recoveredAgo ?? Infinity) <= monotonicTime(this.#components.clock) - since
+  }
+
   async #query (peer: PeerId, request: CopyRequest, isChecked: boolean, options: AbortOptions): Promise<Copy> {
     const { monitor, rpc, clock, log } = this.#components
     const [key, ping] = [peer.toString(), monitor.latestPing(peer)]

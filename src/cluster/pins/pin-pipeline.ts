@@ -94,7 +94,9 @@ export class PinPipeline {
     const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
     // Query the holders before reading the existing pin. They may take seconds to respond, and the pin could change in
     // that time.
-    const { intact = [], wasLost = false } = keep === undefined ? {} : await this.#repeated.copies(requested, abort)
+    const { intact = [], wasLost = false } = keep === undefined
+      ? {}
+      : await this.#repeated.copies(requested, delivery, abort)
     const { pin: existing, isCurrent } = await lookup.forWrite(requested.cid, abort)
     const isDeferred = keep !== undefined && !isCurrent && deferred !== undefined
     const isRepeated = keep !== undefined && existing !== undefined

@@ -22,7 +22,7 @@ import { hasHigherFactor, partName, partsOf } from './shards.ts'
 export interface RepeatedAddComponents
   extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'lookup' | 'monitor' | 'options'>
 {
-  readonly replicas: Pick<Holders, 'confirm' | 'mayHold' | 'servers'>
+  readonly replicas: Pick<Holders, 'confirm' | 'hasRecovered' | 'mayHold' | 'servers'>
 }
 
 /**
@@ -69,10 +69,11 @@ export class RepeatedAdd {
 
   /**
    * Returns the allocated holders that have an intact copy of the pin's content. `wasLost` is true if the content is
-   * pinned, but no online holder has it. First waits until the local pinset has all acknowledged changes to that pin.
+   * pinned, but no online holder had it before the upload. First waits until the local pinset has all acknowledged changes to that pin.
    */
   async copies (
     { cid, maxDepth }: Pin,
+    delivery: Delivery | undefined,
     abort: AbortOptions
   ): Promise<{ readonly intact?: readonly PeerId[], readonly wasLost?: boolean }> {
     const { consensus: { log }, lookup, monitor, replicas } = this.#components
@@ -81,10 +82,15 @@ export class RepeatedAdd {
     const { pin: existing } = await lookup.forWrite(cid, abort)
     if (existing?.maxDepth !== maxDepth) return {}
     const intact = await this.#check(existing, abort)
-    if (intact.length > 0 || existing.type !== 'pin') return { intact }
+    if (existing.type !== 'pin') return { intact }
     const holders = isEverywhere(existing) ? replicas.servers() : existing.allocations
-    for (const peer of holders) if (isOnline(monitor, peer) && await replicas.mayHold(peer, cid, abort)) return {}
-    return { wasLost: holders.length > 0 }
+    const since = delivery?.startedAt
+    for (const peer of holders) {
+      if (!among(intact)(peer) && !(isOnline(monitor, peer) && await replicas.mayHold(peer, cid, abort))) continue
+      // A holder that was searching for the content completes its copy as soon as the upload supplies the blocks.
+      if (since === undefined || !await replicas.hasRecovered(peer, cid, since, abort)) return { intact }
+    }
+    return { intact, wasLost: holders.length > 0 }
   }
 
   /** Returns the holders of a merged pin. `pin.allocations` contains the peers that were chosen for the upload. */

@@ -10,6 +10,8 @@ import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 /** Reports which peers received the blocks of the content that is about to be pinned. */
 export interface Delivery {
   readonly delivered: readonly PeerId[]
+  /** The monotonic time before the first block was sent. @internal */
+  readonly startedAt?: number | undefined
   /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed. */
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }

@@ -14,6 +14,7 @@ import { checkDag, hashingReader } from '../../content/ipfs/dag/check-dag.ts'
 import type { CopyReply, CopyRequest } from '../../network/rpc/methods.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'tracker' | 'clock' | 'log'>
+type Call = AbortOptions & { readonly caller: PeerId }
 
 /**
  * The results of earlier checks of a pin, as monotonic times: when all its blocks were last found to exist
@@ -50,6 +51,8 @@ export class CopyChecker implements Startable {
   readonly #evidence = new LruMap<string, Evidence>(maxRemembered)
   /** The pins whose blocks the tracker is fetching. */
   readonly #fetching = new LruMap<string, true>(maxRemembered)
+  /** The pins that have failed, each with the monotonic time at which it succeeded afterwards, if it has. */
+  readonly #failed = new LruMap<string, { recoveredAt?: number }>(maxRemembered)
   readonly #jobs = new Map<string, Job>()
   readonly #tasks = new TaskGroup()
   #current: { readonly job: Job, readonly startedAt: number } | undefined
@@ -60,7 +63,7 @@ export class CopyChecker implements Startable {
   }
 
   async start (): Promise<void> {
-    const { connector, tracker } = this.#components
+    const { connector, tracker, clock } = this.#components
     this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
@@ -70,6 +73,9 @@ export class CopyChecker implements Startable {
       if (status !== 'pinned') this.#discard(key)
       else if (this.#fetching.has(key)) this.#record(key, connector.wasHashed(cid))
       this.#fetching.delete(key)
+      if (status === 'pin_error') this.#failed.set(key, {})
+      const failure = this.#failed.get(key)
+      if (status === 'pinned' && failure !== undefined) failure.recoveredAt ??= monotonicTime(clock)
     })
   }
 
@@ -78,14 +84,16 @@ export class CopyChecker implements Startable {
     await this.#tasks.stop()
   }
 
-  /**
-   * Serves `PinTracker.Check`. Starts a check unless an earlier result is recent enough, and waits for the check for a
-   * limited time.
-   */
-  async check (
-    request: CopyRequest,
-    { caller, signal }: AbortOptions & { readonly caller: PeerId }
-  ): Promise<CopyReply> {
+  /** Serves `PinTracker.Check`. */
+  async check (request: CopyRequest, call: Call): Promise<CopyReply> {
+    const reply = await this.#check(request, call)
+    const { recoveredAt } = this.#failed.get(request.cid.toString()) ?? {}
+    if (recoveredAt === undefined) return reply
+    return { ...reply, recoveredAgo: Math.floor(monotonicTime(this.#components.clock) - recoveredAt) }
+  }
+
+  /** Starts a check unless an earlier result is recent enough, and waits for the check for a limited time. */
+  async #check (request: CopyRequest, { caller, signal }: Call): Promise<CopyReply> {
     const { consensus: { trust }, clock } = this.#components
     const { cid, hash } = request
     const isTrusted = trust.isTrusted(caller)

@@ -66,7 +66,11 @@ const none: Schema<never> = {
 const dagRoot = struct<DagRoot>('DagRoot', { cid: ['c', cid], maxDepth: ['d', int], isRestored: ['r', optional(bool)] })
 const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
 const copyRequest = struct<CopyRequest>('CopyRequest', { cid: ['c', cid], hash: ['h', bool], maxAge: ['a', int] })
-const copyReply = struct<CopyReply>('CopyReply', { state: ['s', str], bytes: ['b', int] })
+const copyReply = struct<CopyReply>('CopyReply', {
+  state: ['s', str],
+  bytes: ['b', int],
+  recoveredAgo: ['r', optional(int)]
+})
 const publishPart = struct<PublishPart>('PublishPart', { json: ['j', str], data: ['d', bytes] })
 const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str], versions: ['v', list(str)] })
 

@@ -47,6 +47,8 @@ export interface CopyReply {
   readonly state: string
   /** The bytes that the running check has read. */
   readonly bytes: number
+  /** Set if the holder had failed to pin the content before: the time in ms since it has succeeded. */
+  readonly recoveredAgo?: number | undefined
 }
 
 /**

@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import { Channel } from '../../../base/async/bounded-queue.ts'
 import { anySignal, pauseFor } from '../../../base/async/signals.ts'
 import type { Clock, Logger } from '../../../base/component.ts'
-import { errorText, systemClock } from '../../../base/component.ts'
+import { errorText, monotonicTime, systemClock } from '../../../base/component.ts'
 import { CodedError, type CodedErrorOptions, errorCodeOf } from '../../../base/error-codes.ts'
 import type { Block } from '../../../model/blocks/connector.ts'
 import type { NodeWithMeta } from '../../../network/rpc/methods.ts'
@@ -63,6 +63,7 @@ export class BlockStreamer {
   readonly #destinations: readonly Destination[]
   readonly #logger: Logger
   readonly #clock: Clock
+  readonly #startedAt: number
   /** Resolves when all streams have ended. */
   readonly #ended: Promise<unknown>
 
@@ -75,6 +76,7 @@ export class BlockStreamer {
   ) {
     this.#logger = logger
     this.#clock = clock
+    this.#startedAt = monotonicTime(clock)
     this.#destinations = peers.map((peer) => this.#open(rpc, peer, signal))
     const ended = new AbortController()
     this.#ended = Promise.all([
@@ -196,6 +198,7 @@ export class BlockStreamer {
     ]
     return {
       delivered: delivered.map(({ peer }) => peer),
+      startedAt: this.#startedAt,
       failed: failed.map(({ peer, failure }) => ({
         peer,
         reason: errorText(failure),

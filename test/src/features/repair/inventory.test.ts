@@ -13,7 +13,7 @@ import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { prefixRange } from '../../../../src/base/store/store.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { keepWithin } from '../../../../src/cluster/tracker/budget/budget-keeper.ts'
-import type { AddEntry } from '../../../../src/content/adder/adder.ts'
+import type { AddEntry, ExistingPin } from '../../../../src/content/adder/adder.ts'
 import { forwardedInventory } from '../../../../src/features/repair/inventory/forwarded.ts'
 import { defaultPinOptions, pinWith } from '../../../../src/model/pin/pin.ts'
 import { collect, testCid, testPeer } from '../../../contract/values.ts'
@@ -85,6 +85,30 @@ it('reports a file as lost when it is added again while its only holder is offli
   const onExisting = vi.fn()
   await collect(a.peer.add(inTurn([fileOf('file', 10)]), { pin, keepOptions: true, onExisting }))
   expect(onExisting.mock.calls).toMatchObject([[{ wasLost: true }]])
+})
+
+it('reports a file as lost if its holder completes a failed pin during the upload', async () => {
+  const cluster = await runningCluster(2, serving)
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const pin = { ...defaultPinOptions, replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [b.id] }
+  let isFailing = true
+  b.connector.before('pin', () => {
+    if (isFailing) throw new Error('no peer has the content')
+  })
+  const [added] = await collect(a.peer.add(inTurn([fileOf('file', 10)]), { pin }))
+  await cluster.clock.advance(1000)
+  async function* slowUpload (): AsyncGenerator<AddEntry> {
+    yield fileOf('file', 10)
+    isFailing = false
+    await b.peer.recover(added?.cid ?? expect.fail())
+    await cluster.clock.advance(1000)
+  }
+  const onExisting = vi.fn<(existing: ExistingPin) => void>()
+  for (const entries of [slowUpload(), inTurn([fileOf('file', 10)])]) {
+    await collect(a.peer.add(entries, { pin, keepOptions: true, onExisting }))
+    await cluster.clock.advance(1000)
+  }
+  expect(onExisting.mock.calls.map(([{ wasLost }]) => wasLost)).toEqual([true, undefined])
 })
 
 it('counts only the copies that holders have, without repair', async () => {
