@@ -60,7 +60,8 @@ test('a phone that joins late sees who invited it, that it is connecting, and th
   const node = await cluster.peer('home-nas')
   const other = await cluster.peer('office-mini', {}, ['--bootstrap', (await idOf(node)).addresses.join()])
   const client = new ClusterClient({ url: node.base })
-  await expect.poll(async () => await client.metrics('freespace')).toHaveLength(2)
+  // A server is allocated files only once both metrics have arrived.
+  for (const name of ['freespace', 'tag:group']) await expect.poll(() => client.metrics(name)).toHaveLength(2)
   const options = { name: 'old.txt', replicationFactorMin: 2, replicationFactorMax: 2 }
   const [added] = await toArray(client.add([{ kind: 'file', path: 'old.txt', content: new Blob(['old']) }], options))
   await other.stop()

@@ -85,7 +85,9 @@ beforeAll(async () => {
   await vi.waitFor(async () => {
     for (const each of peers) {
       expect((await text(each, 'peers', 'ls')).match(/Sees 2 other peers/g)).toHaveLength(3)
-      expect((await text(each, 'health', 'metrics', 'freespace')).trim().split('\n')).toHaveLength(3)
+      for (const name of ['freespace', 'tag:group']) {
+        expect((await text(each, 'health', 'metrics', name)).trim().split('\n')).toHaveLength(3)
+      }
     }
   }, settings)
 })

@@ -164,7 +164,9 @@ describe.runIf(has('kubo'))(
       await spare.start()
       const { id } = await idOf(spare)
       await vi.waitFor(async () => {
-        expect((await get('/monitor/metrics/freespace')).match(/"peer"/g)).toHaveLength(3)
+        for (const name of ['freespace', 'tag:group']) {
+          expect((await get(`/monitor/metrics/${name}`)).match(/"peer"/g)).toHaveLength(3)
+        }
       }, wait)
       await holder.stop('SIGKILL')
       await vi.waitFor(async () => {

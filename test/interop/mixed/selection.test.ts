@@ -35,7 +35,9 @@ describe.runIf(has('go'))(
       ])
       await vi.waitFor(async () => {
         for (const member of cluster.members) {
-          expect(JSON.parse(await member.get('/monitor/metrics/freespace'))).toHaveLength(3)
+          for (const name of ['freespace', 'tag:group']) {
+            expect(JSON.parse(await member.get(`/monitor/metrics/${name}`))).toHaveLength(3)
+          }
         }
       }, wait)
       for (let number = 0; number < count; number++) {
