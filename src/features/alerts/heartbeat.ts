@@ -24,6 +24,12 @@ const pollInterval = 1_000
 /** The number of polls for which a request must be withheld before that is logged. Every start takes about 60. */
 const quietPolls = 90
 const receiver = 'the heartbeat URL'
+/** Explains the responses of Healthchecks. An unknown response is not shown, because it could contain the URL. */
+const refusals = new Map([
+  ['OK (not found)', 'names a check that does not exist'],
+  ['OK (rate limited)', 'receives too many requests, and has ignored this one. Give each server its own check']
+])
+const otherRefusal = 'has ignored the request. Open the URL in a browser to see why'
 
 export class Heartbeat {
   readonly #components: HeartbeatComponents
@@ -66,8 +72,9 @@ export class Heartbeat {
     this.#dueAt = monotonicTime(clock) + interval
     // Older releases of Uptime Kuma accept only GET.
     const text = await deliver(this.#components, receiver, url, { method: 'GET' }, options)
-    // healthchecks.io responds with status 200 even if the check does not exist.
-    if (text.trim() === 'OK (not found)') throw new Error(`${receiver} names a check that does not exist`)
+    // Healthchecks responds with status 200 even if it ignores the request, and gives the reason in parentheses.
+    const body = text.trim()
+    if (body.startsWith('OK (')) throw new Error(`${receiver} ${refusals.get(body) ?? otherRefusal}`)
     this.#state = { last_sent: new Date(clock.now()).toISOString() }
   }
 }

@@ -49,6 +49,14 @@ describe('the requests', () => {
       [async () => ({ status: 302 }), 'responded with HTTP status 302'],
       [async () => ({ status: 200, text: 'OK (not found)' }), 'names a check that does not exist'],
       [
+        async () => ({ status: 200, text: 'OK (rate limited)\n' }),
+        'receives too many requests, and has ignored this one. Give each server its own check'
+      ],
+      [
+        async () => ({ status: 200, text: 'OK (secret is paused)' }),
+        'has ignored the request. Open the URL in a browser to see why'
+      ],
+      [
         async (_url, _request, options) => await clock.sleep(minute, options).then(() => ({ status: 200 })),
         'is unreachable (TimeoutError)'
       ]
