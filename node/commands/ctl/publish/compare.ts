@@ -1,24 +1,19 @@
-/** Hashes local content as the server would, and finds its differences from a stored version. */
-import { CID } from 'multiformats/cid'
+/** Hashes local content as the server would, and converts its differences from a stored version to an edit. */
 import { setImmediate } from 'node:timers/promises'
-import { LruMap } from '../../../../src/base/collections/bounded-map.ts'
 import type { Linked, PutBlock } from '../../../../src/content/adder/directory.ts'
 import { FolderEdit } from '../../../../src/content/adder/folder-edit.ts'
 import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
-import { type Change, changesBetween, storedTree } from '../../../../src/content/versions/changes.ts'
-import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import { type Change, storedTree } from '../../../../src/content/versions/changes.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../../src/features/publishing/import-content.ts'
-import { hasPbLinks, inlineBlock } from '../../../../src/model/blocks/block.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { uploadBar } from '../progress.ts'
 import { type Found, streamedEntries, type Totals } from '../upload/files.ts'
 import type { FileCache } from './file-cache.ts'
-import { keepUnchanged, type ReadableTree } from './kept-entries.ts'
 import type { LocalContent } from './local-content.ts'
-import { blocksBelow } from './versions.ts'
+import type { ReadableTree } from './versions.ts'
 
 export interface HashedContent {
-  readonly root: Linked
+  readonly tree: ReadableTree
   /**
    * The blocks that encode the local folders, by CID. A large folder has thousands of such blocks, and most of them are
    * the same in the stored version, so the comparison reads them from this map instead of downloading them.
@@ -95,61 +90,14 @@ export async function hashContent (
       putFolder
     )
   try {
-    return { root: await (content.kind === 'file' ? hashFile() : hashFolder()), folderBlocks }
+    const { cid, size } = await (content.kind === 'file' ? hashFile() : hashFolder())
+    // `folderBlocks` has every local folder, so a CID that is not in it is a file. An empty block is read as one.
+    const blockGet: BlockGet = async (each) => folderBlocks.get(each.toString()) ?? new Uint8Array()
+    return { tree: { ...storedTree(cid, blockGet), blockGet, size }, folderBlocks }
   } finally {
     bar?.clear()
     await cache.save()
   }
-}
-
-export interface Differences {
-  /** The CID of the local content. It is that of the version if nothing has changed. */
-  readonly root: CID
-  readonly changes: AsyncIterable<Change>
-  /** True if `isFull` gives unchanged content of a shared version new CIDs. */
-  readonly endsLinks: boolean
-}
-
-/** Returns the tree of a version's content. `known` has blocks that need not be downloaded. */
-export function versionTree (
-  context: PublishContext,
-  { cid, content, size }: NameVersion,
-  known: HashedContent['folderBlocks'] = new Map()
-): ReadableTree & Pick<NameVersion, 'size'> {
-  const download = blocksBelow(context, CID.parse(cid))
-  // A comparison reads each changed folder twice.
-  const recent = new LruMap<string, Uint8Array>(256)
-  const blockGet: BlockGet = async (each, options) => {
-    const key = each.toString()
-    const local = inlineBlock(each) ?? known.get(key) ?? recent.get(key)
-    if (local !== undefined) return local
-    const bytes = await download(each, options)
-    if (hasPbLinks({ cid: each, bytes })) recent.set(key, bytes)
-    return bytes
-  }
-  return { ...storedTree(CID.parse(content), blockGet), blockGet, size }
-}
-
-/**
- * Finds the changes from a version to the local content. Reads only the stored folders that differ. Unless `isFull` is
- * set, an entry whose bytes and attributes are unchanged is no change, even if its stored CID differs.
- */
-export async function differencesFrom (
-  context: PublishContext,
-  source: Source,
-  { root, folderBlocks }: HashedContent,
-  version: NameVersion | undefined,
-  isFull = false
-): Promise<Differences> {
-  // `folderBlocks` has every local folder, so a local CID that is not in it is a file. An empty block is read as one.
-  const blockGet: BlockGet = async (cid) => folderBlocks.get(cid.toString()) ?? new Uint8Array()
-  const local = { ...storedTree(root.cid, blockGet), blockGet }
-  const stored = version && versionTree(context, version, folderBlocks)
-  const kept = stored === undefined || (isFull && version?.shared !== true)
-    ? undefined
-    : await keepUnchanged(context, isFull ? { ...source, cache: undefined } : source, local, stored)
-  const tree = isFull ? local : kept?.tree ?? local
-  return { root: tree.root, changes: changesBetween(stored, tree), endsLinks: isFull && kept?.hasKept === true }
 }
 
 /**

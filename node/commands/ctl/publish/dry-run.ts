@@ -9,7 +9,8 @@ import { SharedContentCheck } from '../../../../src/features/publishing/shared-c
 import { UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import type { PublishContext } from '../lookup/requests.ts'
-import { differencesFrom, hashContent } from './compare.ts'
+import { hashContent } from './compare.ts'
+import { keepUnchanged } from './kept-entries.ts'
 import { printChanges } from './print-changes.ts'
 import { isSite, storedSiteNotes } from './site-checks.ts'
 import type { Upload } from './upload-version.ts'
@@ -38,17 +39,19 @@ export async function previewLocal (
   state: NameState | undefined,
   { isReadable, isFull }: { readonly isReadable: boolean, readonly isFull: boolean }
 ): Promise<void> {
-  const { name, options } = upload
-  const hashed = await hashContent(context, upload)
-  const base = isReadable ? state?.current : undefined
-  const { root, changes, endsLinks } = await differencesFrom(context, upload, hashed, base, isFull)
-  await printChanges(context, name, changes)
-  if (endsLinks) {
+  const { name, content, totals, options } = upload
+  const { tree: local, folderBlocks } = await hashContent(context, upload)
+  const stored = isReadable ? state && treeOf(context, state.current, folderBlocks) : undefined
+  const tree = isFull || stored === undefined ? local : (await keepUnchanged(context, upload, local, stored)).tree
+  await printChanges(context, name, changesBetween(stored, tree))
+  const mayEndLinks = isFull && stored !== undefined && state?.current.shared === true
+  // Pass no cache, because --full does not use the stored CIDs.
+  if (mayEndLinks && (await keepUnchanged(context, { content, totals }, local, stored)).hasKept) {
     context.err(
       'Warning: --full would give unchanged files or folders new CIDs, and links to their old CIDs would stop working.\n'
     )
   }
-  conclude(context, { cid: root, size: hashed.root.size }, options, state)
+  conclude(context, { cid: tree.root, size: local.size }, options, state)
 }
 
 export async function previewPath (

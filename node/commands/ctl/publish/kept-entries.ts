@@ -7,7 +7,6 @@ import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import type { Linked } from '../../../../src/content/adder/directory.ts'
 import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
-import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { type FileMetadata, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { versionsOf } from '../../../../src/model/blocks/block.ts'
@@ -18,11 +17,7 @@ import { uploadBar } from '../progress.ts'
 import type { Totals } from '../upload/files.ts'
 import type { FileCache } from './file-cache.ts'
 import type { LocalContent } from './local-content.ts'
-
-/** A tree, with the reader of its blocks. */
-export interface ReadableTree extends Tree {
-  readonly blockGet: BlockGet
-}
+import type { ReadableTree } from './versions.ts'
 
 export interface Comparison {
   readonly content: LocalContent
@@ -67,7 +62,7 @@ export async function keepUnchanged (
   { err, signal, isQuiet }: PublishContext,
   { content, totals, cache }: Comparison,
   local: ReadableTree,
-  stored: ReadableTree & Pick<Linked, 'size'>
+  stored: ReadableTree
 ): Promise<Kept> {
   /** The entries of each changed folder, by the CID object in its parent, because equal CIDs can be at several paths. */
   const changedFolders = new Map<CID, ReadonlyMap<string, CID>>()

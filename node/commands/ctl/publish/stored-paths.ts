@@ -1,14 +1,13 @@
 /** Looks up paths in a stored version. Each folder is read only once. */
 import * as dagPb from '@ipld/dag-pb'
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { followLinks } from '../../../../src/content/sites/symlinks.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
-import { inlineBlock } from '../../../../src/model/blocks/block.ts'
 import type { CtlContext } from '../command.ts'
-import { blocksBelow, treeOf } from './versions.ts'
+import { treeOf } from './versions.ts'
 
 type Entries = ReturnType<Tree['entriesOf']>
 
@@ -18,8 +17,9 @@ export class StoredPaths {
   readonly #folders = new Map<string, Entries>()
 
   constructor (context: CtlContext, version: NameVersion) {
-    this.blockGet = blocksBelow(context, CID.parse(version.cid))
-    this.#tree = treeOf(context, version)
+    const tree = treeOf(context, version)
+    this.blockGet = tree.blockGet
+    this.#tree = tree
   }
 
   /** Returns the CID at a normalized path, or undefined if the path does not exist. */
@@ -39,7 +39,7 @@ export class StoredPaths {
 
   /** Returns the target of a symbolic link, or undefined for anything else. */
   async linkOf (cid: CID): Promise<string | undefined> {
-    const node = cid.code === dagPb.code ? unixFsNode(cid, inlineBlock(cid) ?? await this.blockGet(cid, {})) : undefined
+    const node = cid.code === dagPb.code ? unixFsNode(cid, await this.blockGet(cid, {})) : undefined
     return node?.kind === 'symlink' ? node.target : undefined
   }
 

@@ -1,7 +1,6 @@
 /**
  * Publishes local content. Uploads only its differences from the current version if possible, and otherwise all of it.
  */
-import { CID } from 'multiformats/cid'
 import { ApiError } from '../../../../src/api/errors.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
@@ -11,16 +10,16 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type ErrorCode, errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
 import { unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
-import { type ChangeCounts, countChanges } from '../../../../src/content/versions/changes.ts'
+import { type ChangeCounts, changesBetween, countChanges } from '../../../../src/content/versions/changes.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions, PublishResult } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { quoted } from '../../invocation.ts'
 import { findName, type PublishContext, sendVersion } from '../lookup/requests.ts'
 import type { Found, Totals } from '../upload/files.ts'
-import { differencesFrom, editOf, hashContent, type HashedContent, type Source, versionTree } from './compare.ts'
+import { editOf, hashContent, type HashedContent, type Source } from './compare.ts'
 import { keepUnchanged } from './kept-entries.ts'
-import { blocksBelow } from './versions.ts'
+import { treeOf } from './versions.ts'
 
 export interface Upload extends Source {
   readonly name: string
@@ -49,8 +48,9 @@ async function sendDifferences (
   state: NameState
 ): Promise<UploadResult | string | undefined> {
   const [{ name, content, options }, { current }] = [upload, state]
-  const found = await differencesFrom(context, upload, hashed, current)
-    .then(async ({ changes }) => await toArray(changes))
+  const stored = treeOf(context, current, hashed.folderBlocks)
+  const found = await keepUnchanged(context, upload, hashed.tree, stored)
+    .then(async ({ tree }) => await toArray(changesBetween(stored, tree)))
     .catch(errorText)
   context.signal.throwIfAborted()
   if (typeof found === 'string') return `the current version cannot be read (${found})`
@@ -109,7 +109,7 @@ async function cacheUploaded (
   version: NameVersion,
   folders: ReadonlySet<string>
 ): Promise<void> {
-  const [root, blockGet] = [CID.parse(version.content), blocksBelow(context, CID.parse(version.cid))]
+  const { root, blockGet } = treeOf(context, version)
   if (content.kind === 'file') return cache.set('', { cid: root, size: version.size })
   for (const pending = [{ prefix: '', cid: root }]; pending.length > 0;) {
     await forEachConcurrently(pending.splice(0), 8, async ({ prefix, cid }) => {
@@ -132,7 +132,7 @@ export async function warnOfNewCids (
   version: NameVersion
 ): Promise<void> {
   if (!current.shared) return
-  const [now, before] = [versionTree(context, version), versionTree(context, current)]
+  const [now, before] = [treeOf(context, version), treeOf(context, current)]
   const kept = await keepUnchanged(context, { content, totals }, now, before).catch(() => undefined)
   if (kept?.hasKept === false) return
   const rollback = `${context.program} name rollback ${quoted(name)} ${

@@ -1,9 +1,11 @@
 /** Selects a version by the ID in an argument, and reads the content of versions. */
 import { CID } from 'multiformats/cid'
+import { LruMap } from '../../../../src/base/collections/bounded-map.ts'
 import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import { type Change, changesBetween, storedTree, type Tree } from '../../../../src/content/versions/changes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { tagLength } from '../../../../src/content/versions/version-ids.ts'
+import { hasPbLinks, inlineBlock } from '../../../../src/model/blocks/block.ts'
 import { quoted } from '../../invocation.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import { type CtlContext, UsageError } from '../command.ts'
@@ -26,8 +28,31 @@ export function blocksBelow ({ client, signal, backup }: CtlContext, root: CID):
   return backup?.blockGet ?? (async (cid) => await remote.block(root, cid))
 }
 
-export const treeOf = (context: CtlContext, { cid, content }: NameVersion): Tree =>
-  storedTree(CID.parse(content), blocksBelow(context, CID.parse(cid)), { signal: context.signal })
+/** A tree, with the reader of its blocks and their total size. */
+export interface ReadableTree extends Tree {
+  readonly blockGet: BlockGet
+  readonly size: number
+}
+
+/** Returns the tree of a version's content. `known` has blocks that need not be downloaded, by CID. */
+export function treeOf (
+  context: CtlContext,
+  { cid, content, size }: NameVersion,
+  known?: ReadonlyMap<string, Uint8Array>
+): ReadableTree {
+  const download = blocksBelow(context, CID.parse(cid))
+  // A comparison reads each changed folder twice.
+  const recent = new LruMap<string, Uint8Array>(256)
+  const blockGet: BlockGet = async (each) => {
+    const key = each.toString()
+    const local = inlineBlock(each) ?? known?.get(key) ?? recent.get(key)
+    if (local !== undefined) return local
+    const bytes = await download(each, { signal: context.signal })
+    if (hasPbLinks({ cid: each, bytes })) recent.set(key, bytes)
+    return bytes
+  }
+  return { ...storedTree(CID.parse(content), blockGet), blockGet, size }
+}
 
 export const changesOfVersions = (
   context: CtlContext,
