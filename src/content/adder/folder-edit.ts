@@ -4,6 +4,7 @@ import { UnixFS } from 'ipfs-unixfs'
 import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { directoryLinks } from '../ipfs/dag/content-reader.ts'
+import { pathBelow } from '../ipfs/dag/path-below.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 import { encodeAttributes, nsPerSecond } from './attributes.ts'
@@ -104,7 +105,7 @@ export class FolderEdit {
    */
   *paths (folder = this.#top, parent = ''): Generator<readonly [path: string, stored?: Linked]> {
     for (const [name, entry] of folder) {
-      const path = parent === '' ? name : `${parent}/${name}`
+      const path = pathBelow(parent, name)
       if (entry instanceof Map) {
         yield [path]
         yield* this.paths(entry, path)

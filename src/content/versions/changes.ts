@@ -6,6 +6,7 @@ import type { AbortOptions } from '../../base/component.ts'
 import { formatCount } from '../../base/encoding/counts.ts'
 import { inlineBlock } from '../../model/blocks/block.ts'
 import { directoryLinks } from '../ipfs/dag/content-reader.ts'
+import { pathBelow } from '../ipfs/dag/path-below.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 
@@ -69,11 +70,7 @@ export async function* changesBetween (before: Tree | undefined, after: Tree): A
     const children = mapInOrder(
       names,
       async (name) =>
-        [
-          path === '' ? name : `${path}/${name}`,
-          await open(before, from?.get(name)),
-          await open(after, to?.get(name))
-        ] as const
+        [pathBelow(path, name), await open(before, from?.get(name)), await open(after, to?.get(name))] as const
     )
     for await (const child of children) yield* compare(...child)
   }

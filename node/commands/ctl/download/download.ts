@@ -7,6 +7,7 @@ import type { ContentOptions, DirectoryEntry, RemoteNode } from '../../../../src
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { abortWith } from '../../../../src/base/async/signals.ts'
 import { isWindowsFolderMode } from '../../../../src/content/ipfs/dag/folder-mode.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
@@ -172,8 +173,15 @@ class Download {
       const repetition = repetitions.get(name) ?? 0
       repetitions.set(name, repetition + 1)
       const source = this.#options.byPath === true ? `${entry.source}/${name}` : cid
-      const relative = entry.relative === '' ? name : `${entry.relative}/${name}`
-      const child = { name, repetition, cid, source, relative, folder, hasWindowsModes }
+      const child = {
+        name,
+        repetition,
+        cid,
+        source,
+        relative: pathBelow(entry.relative, name),
+        folder,
+        hasWindowsModes
+      }
       if (type === 'directory') yield* this.#write(await this.#open(child), child)
       else yield child
     }

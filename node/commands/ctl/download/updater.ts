@@ -2,6 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { codeOf } from '../../../system/files.ts'
@@ -98,10 +99,7 @@ export class Updater {
       // A file system can ignore the case and the Unicode form of a name.
       const stored = new Set(names.map(folded))
       for (const name of present.filter((each) => !stored.has(folded(each)) && !isAbandoned(each))) {
-        this.extras.push({
-          path: join(slot.path, name),
-          relative: entry.relative === '' ? name : `${entry.relative}/${name}`
-        })
+        this.extras.push({ path: join(slot.path, name), relative: pathBelow(entry.relative, name) })
       }
       return { slot, result: present }
     })

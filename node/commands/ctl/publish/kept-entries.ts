@@ -7,6 +7,7 @@ import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import type { Linked } from '../../../../src/content/adder/directory.ts'
 import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import { type FileMetadata, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { versionsOf } from '../../../../src/model/blocks/block.ts'
@@ -94,7 +95,7 @@ export async function keepUnchanged (
       const former = before.entries.get(name)
       if (former === undefined || former.cid.equals(each)) return
       const isFolder = await folderNode(each, local) !== undefined
-      const keep = async () => void entries.set(name, await kept(path === '' ? name : `${path}/${name}`, each, former))
+      const keep = async () => void entries.set(name, await kept(pathBelow(path, name), each, former))
       // Subfolders are compared one at a time, which limits the number of open files.
       if (isFolder) folders.push(keep)
       else await keep()

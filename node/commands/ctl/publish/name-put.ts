@@ -1,6 +1,7 @@
 /** `pinswarm name put`. */
 import { basename, resolve } from 'node:path'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import { command, toggle, UsageError } from '../command.ts'
 import { requireName } from '../lookup/requests.ts'
 import { walkFlags } from '../upload/local-walk.ts'
@@ -8,7 +9,7 @@ import { releaseOf, requireAbility, storingAttributes } from '../upload/release.
 import { versionFlags } from './flags.ts'
 import { openLocal } from './local-source.ts'
 import { destinationOf, editName } from './path-edit.ts'
-import { findKept, pathBelow, placedEntries } from './put-entries.ts'
+import { findKept, placedEntries } from './put-entries.ts'
 import { isSite } from './site-checks.ts'
 import { StoredPaths } from './stored-paths.ts'
 

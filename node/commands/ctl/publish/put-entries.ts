@@ -1,5 +1,6 @@
 /** Selects the entries that `name put` uploads. Whatever the name already has at its path keeps its CID. */
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import type { CtlContext } from '../command.ts'
 import { hasSameBytes } from '../download/same-bytes.ts'
 import { uploadBar } from '../progress.ts'
@@ -13,9 +14,6 @@ export interface Placed {
   /** The path of the content inside the name. */
   readonly top: string
 }
-
-export const pathBelow = (top: string, relative: string): string =>
-  [top, relative].filter((part) => part !== '').join('/')
 
 /** Returns the part of the local content that the name already has, by relative path, and the totals of the rest. */
 export async function findKept (

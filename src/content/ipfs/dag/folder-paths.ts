@@ -3,6 +3,7 @@ import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import { nodeOf } from './dag-walk.ts'
+import { pathBelow } from './path-below.ts'
 import type { BlockGet } from './resolve.ts'
 import { type UnixFsNode, unixFsNode } from './unixfs-node.ts'
 
@@ -19,7 +20,7 @@ export function linkedPaths (node: UnixFsNode, folder: string): readonly StoredP
   if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
   return node.links.map(({ name, cid }) => ({
     cid,
-    path: [folder, name.slice(node.kind === 'shard' ? node.prefixLength : 0)].filter((part) => part !== '').join('/')
+    path: pathBelow(folder, name.slice(node.kind === 'shard' ? node.prefixLength : 0))
   }))
 }
 
