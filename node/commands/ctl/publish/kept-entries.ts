@@ -8,7 +8,7 @@ import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import type { Linked } from '../../../../src/content/adder/directory.ts'
 import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
 import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
-import { type FileMetadata, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import { type FileMetadata, type UnixFsNode, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { versionsOf } from '../../../../src/model/blocks/block.ts'
 import { UsageError } from '../command.ts'
@@ -37,15 +37,16 @@ export interface Kept {
 const isSameMetadata = (one: FileMetadata = {}, other: FileMetadata = {}): boolean =>
   one.mode === other.mode && one.mtime === other.mtime
 
+type FolderNode = Extract<UnixFsNode, { readonly kind: 'directory' | 'shard' }>
+
 /** Returns the root node of a folder, or undefined for anything else. */
-async function folderNode (cid: CID, { blockGet }: ReadableTree) {
+async function folderNode (cid: CID, { blockGet }: ReadableTree): Promise<FolderNode | undefined> {
   const node = cid.code === dagPb.code ? unixFsNode(cid, await blockGet(cid, {})) : undefined
   return node?.kind === 'directory' || node?.kind === 'shard' ? node : undefined
 }
 
-/** Returns the entries and the metadata of a folder. Returns undefined for a file, or if a name is repeated. */
-async function readFolder (cid: CID, tree: ReadableTree) {
-  const node = await folderNode(cid, tree)
+/** Returns the entries and the metadata of a folder. Returns undefined without a node, or if a name is repeated. */
+async function readFolder (node: FolderNode | undefined, tree: ReadableTree) {
   if (node === undefined) return undefined
   const entries = new Map<string, Linked>()
   for await (const link of directoryLinks(node, tree.blockGet, {})) {
@@ -85,20 +86,20 @@ export async function keepUnchanged (
     return isSame
   }
 
-  async function isSameFolder (path: string, cid: CID, old: Linked): Promise<boolean> {
+  async function isSameFolder (path: string, cid: CID, node: FolderNode, old: Linked): Promise<boolean> {
     if (cache?.keptFolder(cid)?.equals(old.cid) === true) return true
-    const [now, before] = [await readFolder(cid, local), await readFolder(old.cid, stored)]
+    const [now, before] = [await readFolder(node, local), await readFolder(await folderNode(old.cid, stored), stored)]
     if (now === undefined || before === undefined) return false
     const entries = new Map(Array.from(now.entries, ([name, entry]) => [name, entry.cid]))
     const [earlierReads, folders] = [filesRead, [] as Array<() => Promise<void>>]
     await forEachConcurrently([...entries], 8, async ([name, each]) => {
       const former = before.entries.get(name)
       if (former === undefined || former.cid.equals(each)) return
-      const isFolder = await folderNode(each, local) !== undefined
-      const keep = async () => void entries.set(name, await kept(pathBelow(path, name), each, former))
+      const subfolder = await folderNode(each, local)
+      const keep = async () => void entries.set(name, await kept(pathBelow(path, name), each, subfolder, former))
       // Subfolders are compared one at a time, which limits the number of open files.
-      if (isFolder) folders.push(keep)
-      else await keep()
+      if (subfolder === undefined) await keep()
+      else folders.push(keep)
     })
     for (const keep of folders) await keep()
     changedFolders.set(cid, entries)
@@ -109,17 +110,20 @@ export async function keepUnchanged (
     return isSame
   }
 
-  /** Returns the stored CID if the entry is unchanged, and otherwise the local one. */
-  async function kept (path: string, cid: CID, old: Linked): Promise<CID> {
+  /** Returns the stored CID if the entry is unchanged, and otherwise the local one. A file has no `node`. */
+  async function kept (path: string, cid: CID, node: FolderNode | undefined, old: Linked): Promise<CID> {
     if (cid.equals(old.cid)) return cid
     const isSame = versionsOf(cid).some((each) => each.equals(old.cid))
-      || await (await folderNode(cid, local) === undefined ? isSameFile(path, old) : isSameFolder(path, cid, old))
+      || await (node === undefined ? isSameFile(path, old) : isSameFolder(path, cid, node, old))
     hasKept ||= isSame
     return isSame ? old.cid : cid
   }
 
   try {
-    const root = await kept('', local.root, { cid: stored.root, size: stored.size })
+    const root = await kept('', local.root, await folderNode(local.root, local), {
+      cid: stored.root,
+      size: stored.size
+    })
     return { tree: { root, entriesOf: async (cid) => changedFolders.get(cid) ?? await local.entriesOf(cid) }, hasKept }
   } finally {
     bar?.clear()
