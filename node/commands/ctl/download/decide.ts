@@ -1,7 +1,6 @@
 /** Decides what an update does with a local entry. */
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
-import { UsageError } from '../command.ts'
-import { reasonOf } from '../upload/files.ts'
+import { FileError, reasonOf } from '../upload/files.ts'
 import type { StoredEntry } from './entry.ts'
 import type { LocalEntry } from './local-entry.ts'
 import type { StoredCopies } from './stored-copies.ts'
@@ -26,8 +25,7 @@ export async function decide (
   try {
     metadata = await copies.compare(local, entry)
   } catch (error) {
-    // Only a local file that cannot be read causes a UsageError.
-    if (!(error instanceof UsageError)) throw error
+    if (!(error instanceof FileError)) throw error
     if (mayOverwrite) return { action: 'replace' }
     return { action: 'keep', reason: `it cannot be read (${reasonOf(error.cause)})`, needsOverwrite: true }
   }

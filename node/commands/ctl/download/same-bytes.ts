@@ -30,7 +30,7 @@ async function isLeafOf (cid: CID, bytes: Uint8Array): Promise<boolean> {
 
 /**
  * Returns true if the regular file at `path` has the bytes of the stored file `cid`. It stops at the first difference,
- * and downloads a leaf only if its CID does not decide. Throws a UsageError if the local file cannot be read, which
+ * and downloads a leaf only if its CID does not decide. Throws a FileError if the local file cannot be read, which
  * includes a symbolic link.
  */
 export async function hasSameBytes (

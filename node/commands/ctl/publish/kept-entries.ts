@@ -11,11 +11,10 @@ import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import { type FileMetadata, type UnixFsNode, unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { versionsOf } from '../../../../src/model/blocks/block.ts'
-import { UsageError } from '../command.ts'
 import { hasSameBytes } from '../download/same-bytes.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { uploadBar } from '../progress.ts'
-import type { Totals } from '../upload/files.ts'
+import { FileError, type Totals } from '../upload/files.ts'
 import type { FileCache } from './file-cache.ts'
 import type { LocalContent } from './local-content.ts'
 import type { ReadableTree } from './versions.ts'
@@ -79,7 +78,7 @@ export async function keepUnchanged (
       onBytes: (bytes) => bar?.update(compared += bytes)
     }).catch((error: unknown) => {
       // A file that cannot be read counts as changed, so that its upload reports the cause.
-      if (error instanceof UsageError) return false
+      if (error instanceof FileError) return false
       throw error
     })
     if (isSame) cache?.replace(path, old)

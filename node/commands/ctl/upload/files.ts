@@ -55,9 +55,12 @@ const reasons: ReadonlyMap<string, string> = new Map([...getSystemErrorMap().val
 /** Describes a file system error without its call and path, as in "permission denied". */
 export const reasonOf = (error: unknown): string => reasons.get(codeOf(error) ?? '') ?? errorText(error)
 
-/** Converts a file system error to a UsageError that names the file. */
-export const fileError = (call: string, path: string, cause: unknown): UsageError =>
-  new UsageError(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
+/** A local file or folder cannot be read. The cause is the error of the file system. */
+export class FileError extends UsageError {}
+
+/** Converts a file system error to one that names the file. */
+export const fileError = (call: string, path: string, cause: unknown): FileError =>
+  new FileError(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
 
 export function statOf (path: string): Stats {
   try {
