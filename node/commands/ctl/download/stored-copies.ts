@@ -1,11 +1,7 @@
 /** Compares local files with the stored content of a download, and with its other versions. */
 import { CID } from 'multiformats/cid'
-import { createHash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
 import { toArray } from '../../../../src/base/async/to-array.ts'
-import { concat } from '../../../../src/base/encoding/bytes.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
-import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { CtlContext } from '../command.ts'
 import { type ContentSource, peek, sourceOf, whileReading } from '../content-source.ts'
@@ -13,16 +9,11 @@ import type { Decrypt } from '../encryption.ts'
 import { type NamedPin, namedPins, storedPath, versionPin } from '../lookup/named-pins.ts'
 import type { Target } from '../lookup/resolve.ts'
 import { nameReader, ownNames } from '../lookup/upload-token.ts'
-import { fileError, linkTargetOf, onDisk } from '../upload/files.ts'
+import { blocksBelow } from '../publish/versions.ts'
+import { digestOf, digestOfFile, fileError, linkTargetOf } from '../upload/files.ts'
 import type { StoredEntry } from './entry.ts'
 import type { LocalEntry } from './local-entry.ts'
 import { hasSameBytes } from './same-bytes.ts'
-
-async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const chunk of chunks) hash.update(chunk)
-  return hash.digest('hex')
-}
 
 export class StoredCopies {
   readonly #context: CtlContext
@@ -40,7 +31,8 @@ export class StoredCopies {
 
   /** Returns the stored mode and mtime if a local file or link has the content of `entry`, and otherwise undefined. */
   async compare (local: LocalEntry, entry: StoredEntry): Promise<FileMetadata | undefined> {
-    return await this.#compare(local, entry, sourceOf(this.#context, this.#target.reader), 0)
+    const { reader, pin } = this.#target
+    return await this.#compare(local, entry, sourceOf(this.#context, reader), pin, 0)
   }
 
   /** Returns true if another version has the content of a local file or link at the path of `entry`. */
@@ -61,7 +53,7 @@ export class StoredCopies {
       if (found === undefined || found.kind === 'directory' || compared.has(found.cid)) continue
       compared.add(found.cid)
       // A copy that cannot be read or decrypted is no evidence that the local content is stored.
-      const same = await this.#compare(local, { source, relative, cid: found.cid }, from).catch(() => {
+      const same = await this.#compare(local, { source, relative, cid: found.cid }, from, other).catch(() => {
         signal.throwIfAborted()
       })
       if (same !== undefined) return true
@@ -87,11 +79,12 @@ export class StoredCopies {
     local: LocalEntry,
     entry: StoredEntry,
     from: ContentSource,
+    pin: NamedPin | undefined,
     timeout?: number
   ): Promise<FileMetadata | undefined> {
     // The blocks of an encrypted file reveal nothing about its plaintext, and an upload token cannot read blocks.
     const hasBlocks = this.#decrypt === undefined && this.#target.reader === undefined
-    if (hasBlocks && local.stats.isFile()) return await this.#compareBlocks(local, CID.parse(entry.cid), timeout)
+    if (hasBlocks && local.stats.isFile()) return await this.#compareBlocks(local, entry.cid, pin?.cid)
     return await whileReading(this.#context.signal, async (signal) => {
       const node = await from.node(entry.source, { signal, timeout })
       if (node.kind === 'symlink') {
@@ -101,7 +94,7 @@ export class StoredCopies {
       if (node.kind !== 'file' || !local.stats.isFile()) return undefined
       if (this.#decrypt === undefined && (node.size ?? local.stats.size) !== local.stats.size) return undefined
       const stored = await digestOf(this.#decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
-      const own = await digestOf(createReadStream(onDisk(local.path), { signal })).catch((cause: unknown) => {
+      const own = await digestOfFile(local.path, signal).catch((cause: unknown) => {
         signal.throwIfAborted()
         throw fileError('read', local.path, cause)
       })
@@ -109,18 +102,13 @@ export class StoredCopies {
     })
   }
 
-  async #compareBlocks ({ path }: LocalEntry, cid: CID, timeout?: number): Promise<FileMetadata | undefined> {
-    const { client, signal, backup } = this.#context
-    const query = new URLSearchParams({ format: 'raw', ...timeout !== undefined && { timeout: `${timeout}ms` } })
-    const download: BlockGet = async (each) =>
-      concat(await toArray((await client.requestBytes('GET', `/ipfs/${each}`, { signal, query })).body))
+  async #compareBlocks ({ path }: LocalEntry, cid: string, root = cid): Promise<FileMetadata | undefined> {
+    const [{ signal }, blockGet] = [this.#context, blocksBelow(this.#context, CID.parse(root))]
     let metadata: FileMetadata = {}
     const matchesMetadata = (stored: FileMetadata): boolean => {
       metadata = stored
       return true
     }
-    return await hasSameBytes(path, cid, backup?.blockGet ?? download, { signal, matchesMetadata })
-      ? metadata
-      : undefined
+    return await hasSameBytes(path, CID.parse(cid), blockGet, { signal, matchesMetadata }) ? metadata : undefined
   }
 }

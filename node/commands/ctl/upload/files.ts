@@ -15,7 +15,6 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import { pipeline } from 'node:stream/promises'
 import { getSystemErrorMap } from 'node:util'
 import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/base/component.ts'
@@ -70,16 +69,20 @@ export function statOf (path: string): Stats {
   }
 }
 
-async function digestOf (path: string): Promise<string> {
+/** Returns the SHA-256 of a stream, in hexadecimal. */
+export async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const hash = createHash('sha256')
-  await pipeline(createReadStream(onDisk(path)), hash)
+  for await (const chunk of chunks) hash.update(chunk)
   return hash.digest('hex')
 }
+
+export const digestOfFile = async (path: string, signal?: AbortSignal): Promise<string> =>
+  await digestOf(createReadStream(onDisk(path), { signal }))
 
 /** Returns true if both paths are regular files with the same bytes. */
 export async function haveSameContent (one: string, other: string): Promise<boolean> {
   const [a, b] = [statOf(one), statOf(other)]
-  return a.isFile() && b.isFile() && a.size === b.size && await digestOf(one) === await digestOf(other)
+  return a.isFile() && b.isFile() && a.size === b.size && await digestOfFile(one) === await digestOfFile(other)
 }
 
 export function linkTargetOf (path: string): string {
