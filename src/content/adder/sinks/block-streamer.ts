@@ -66,6 +66,7 @@ export class BlockStreamer {
   readonly #startedAt: number
   /** Resolves when all streams have ended. */
   readonly #ended: Promise<unknown>
+  #isAborted = false
 
   /** @param needed the number of destinations that must receive all blocks before the content is pinned */
   constructor (
@@ -99,7 +100,8 @@ export class BlockStreamer {
       } catch (error) {
         if (destination.failure !== undefined) return
         destination.failure = error ?? new Error('block stream failed')
-        this.#logger.error('sending blocks to %s failed: %s', peer, error)
+        // If the upload was refused or canceled, its caller gets that error, and the peer has not failed.
+        if (!this.#isAborted && !outer.aborted) this.#logger.error('sending blocks to %s failed: %s', peer, error)
       } finally {
         destination.isDone = true
         signal.clear()
@@ -209,6 +211,7 @@ export class BlockStreamer {
 
   /** Aborts all streams and waits for them to end. */
   async abort (reason: unknown): Promise<void> {
+    this.#isAborted = true
     for (const { channel, abort } of this.#destinations) {
       abort.abort(reason)
       channel.end()

@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import type { AbortOptions } from '../../../../../src/base/component.ts'
 import { silentLogger } from '../../../../../src/base/component.ts'
 import { BlockStreamer } from '../../../../../src/content/adder/sinks/block-streamer.ts'
@@ -29,10 +29,12 @@ function stream (delays: ReadonlyMap<PeerId, number>, needed?: number, self?: Pe
     stream: (peer: PeerId, _: string, blocks: unknown, options?: AbortOptions) =>
       receive(peer, blocks as AsyncIterable<NodeWithMeta>, options) as never
   }
+  const request = new AbortController()
+  const logger = { ...silentLogger.forComponent('adder'), error: vi.fn<() => void>() }
   const streamer = new BlockStreamer(
     [...delays.keys()],
-    { self, rpc, logger: silentLogger.forComponent('adder'), clock },
-    new AbortController().signal,
+    { self, rpc, logger, clock },
+    request.signal,
     needed
   )
   const putting = Promise.all(Array.from({ length: count }, async (_, number) => {
@@ -41,7 +43,8 @@ function stream (delays: ReadonlyMap<PeerId, number>, needed?: number, self?: Pe
   const done = putting.then(async () => {
     await streamer.finish()
   })
-  return { clock, streamer, takenBy: (peer: PeerId) => received.filter((other) => other === peer).length, done }
+  const takenBy = (peer: PeerId) => received.filter((other) => other === peer).length
+  return { clock, streamer, request, logger, takenBy, done }
 }
 
 it('delivers all blocks to a slow destination', async () => {
@@ -53,10 +56,21 @@ it('delivers all blocks to a slow destination', async () => {
 })
 
 it('drops a destination that stops accepting blocks', async () => {
-  const { clock, takenBy, done } = stream(new Map([[alpha, 0], [beta, Infinity]]))
+  const { clock, logger, takenBy, done } = stream(new Map([[alpha, 0], [beta, Infinity]]))
   await clock.advance(240_000)
   await done
   expect([takenBy(alpha), takenBy(beta)]).toEqual([10, 1])
+  expect(logger.error).toHaveBeenCalledOnce()
+})
+
+it.each(['refused', 'canceled'])('logs no failure of a destination if the upload is %s', async (reason) => {
+  const { clock, streamer, request, logger, done } = stream(new Map([[alpha, Infinity]]))
+  const outcome = expect(done).rejects.toThrow(reason)
+  await clock.advance(1)
+  if (reason === 'refused') await streamer.abort(new Error(reason))
+  else request.abort(new Error(reason))
+  await outcome
+  expect(logger.error).not.toHaveBeenCalled()
 })
 
 it.each([
