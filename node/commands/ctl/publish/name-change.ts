@@ -1,10 +1,12 @@
 /** `pinswarm name rollback`, `name set`, `name mv` and `name rm`. */
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
 import { defaultSettings, headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, dashed, repeated, toggle, UsageError } from '../command.ts'
 import { printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
@@ -139,7 +141,7 @@ With --path, it publishes a new version without that file or folder instead. Ear
   ],
   flags: rmFlags,
   run: async (context) => {
-    const { client, args: [given, id], flags, err, signal } = context
+    const { client, args: [given, id], flags, err, signal, program } = context
     if (flags.path.length > 0) return await removePaths(context)
     // Such a flag shows that the user meant to remove a path, and not the name.
     const stray = Object.entries(pathFlags).find(([key, { initial }]) =>
@@ -149,7 +151,8 @@ With --path, it publishes a new version without that file or folder instead. Ear
     const state = await requireName(context, given)
     const { name, versions } = state
     if (id === undefined) return await removeNames(context, [state], flags.yes)
-    const version = selectVersion(context, state, id)
+    const asPath = `${program} name rm ${quoted(name)} --path ${quoted(id)}${state.current.shared ? ' --share' : ''}`
+    const version = selectVersion(context, state, id, `To remove a file or folder, run: ${printable(asPath)}`)
     const next = versions.find((each) => each !== version)
     await warnOfLinks(context, [version.cid])
     const removed = await nameCalls(client).remove(name, { version: version.cid, signal })

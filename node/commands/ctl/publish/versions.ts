@@ -10,13 +10,19 @@ import { quoted } from '../../invocation.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 
-/** Returns the version with this ID or CID. Throws unless there is exactly one. */
-export function selectVersion ({ program, backup }: CtlContext, { name, versions }: NameState, id = ''): NameVersion {
+/** Returns the version with this ID or CID. Throws unless there is exactly one, and adds `advice` if there is none. */
+export function selectVersion (
+  { program, backup }: CtlContext,
+  { name, versions }: NameState,
+  id = '',
+  advice?: string
+): NameVersion {
   const [found, other] = id.length < tagLength ? [] : versions.filter(({ cid }) => cid.endsWith(id))
   if (found !== undefined && other === undefined) return found
   const problem = found === undefined ? 'no version' : 'several versions with the ID'
   const remedy = backup?.hint ?? `To list its versions, run: ${program} name log ${quoted(name)}`
-  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}`)
+  const more = found === undefined && advice !== undefined ? `\n${advice}` : ''
+  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}${more}`)
 }
 
 /** How long the peer searches for a block of a version, in ms. */

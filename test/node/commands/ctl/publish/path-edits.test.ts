@@ -84,6 +84,7 @@ it('changes nothing if a path is missing, empty or taken', async () => {
       ['must not contain ".."', 'rm', 'docs', '--path', 'large/..'],
       ['--share requires --path', 'rm', 'docs', '--yes', '--share'],
       ['either a version or --path', 'rm', 'docs', id, '--path', 'a'],
+      ['name rm docs --path large/c\n', 'rm', 'docs', 'large/c'],
       ['more than half', 'rm', 'docs', '--path', 'large'],
       ['destination exists', 'mv', 'docs', 'a', 'b'],
       ['into itself', 'mv', 'docs', 'large', 'large'],
