@@ -17,6 +17,8 @@ import { headersFile, withoutPassword } from '../../content/sites/headers.ts'
 import { maxRedirectsSize, parseRedirects } from '../../content/sites/redirects.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
 
+const quoted = (path: string): string => JSON.stringify(path.toWellFormed())
+
 /** Yields the content of a `_redirects` file, and throws if the gateway could not use it. */
 async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const buffered = await bufferUpTo(maxRedirectsSize, content)
@@ -30,17 +32,16 @@ async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenera
   yield bytes
 }
 
-const identityFile = 'identity.json'
 /** The number of bytes at the start of `identity.json` that are searched for a private key. */
 const identityStart = 4096
 
 /** Yields the content of an `identity.json` file, and throws if it has the private key of a peer. */
-async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>, path: string): AsyncGenerator<Uint8Array> {
   let start = ''
   for await (const chunk of content) {
     start += new TextDecoder().decode(chunk.subarray(0, Math.max(0, identityStart - start.length)))
     if (start.includes('"private_key"')) {
-      throw new PinRefusedError('sharing would make the private key in identity.json public. Leave out that file')
+      throw new PinRefusedError(`sharing would make the private key in ${quoted(path)} public. Leave out that file`)
     }
     yield chunk
   }
@@ -52,12 +53,11 @@ type FileCheck = (content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Arra
 export class SharedContentCheck {
   /** The names of the dotfiles and dot folders that the content may have. */
   readonly allowed: readonly string[]
-  /** The content checks for specific files, by path. */
-  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], [identityFile, withoutPrivateKey]])
+  readonly #isSite: boolean
 
   constructor (name: string, allowed: readonly string[]) {
     this.allowed = allowed
-    if (name.startsWith(sitePrefix)) this.files.set('_redirects', validRedirects)
+    this.#isSite = name.startsWith(sitePrefix)
   }
 
   /** Checks the entries of an upload, each before its content is stored. */
@@ -65,7 +65,7 @@ export class SharedContentCheck {
     for await (const entry of entries) {
       const path = segmentsOf(entry.path).join('/')
       this.path(path)
-      const check = this.#checkOf(path)
+      const check = this.checkOf(path)
       yield entry.kind === 'file' && check !== undefined
         ? { ...entry, content: check(entry.content), whole: undefined }
         : entry
@@ -76,7 +76,7 @@ export class SharedContentCheck {
   async stored (path: string, cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<void> {
     for await (const entry of pathsBelow({ path, cid }, blockGet, options)) {
       this.path(entry.path)
-      const check = this.#checkOf(entry.path)
+      const check = this.checkOf(entry.path)
       if (check === undefined) continue
       const file = await readContent(entry.cid.toString(), blockGet, options)
       if (file.kind === 'file') { for await (const _ of check(file.content())); }
@@ -87,7 +87,6 @@ export class SharedContentCheck {
   path (path: string): void {
     const hidden = segmentsOf(path).find((name) => name.startsWith('.') && !this.allowed.includes(name))
     if (hidden === undefined) return
-    const quoted = (text: string): string => JSON.stringify(text.toWellFormed())
     // The shell of the client is unknown here.
     const argument = portableWord(hidden) === undefined ? 'NAME' : `"${hidden}"`
     throw new CodedError(
@@ -98,8 +97,11 @@ export class SharedContentCheck {
     )
   }
 
-  /** Returns the check for a file. A key is refused in every folder, because an edit can put or move it anywhere. */
-  #checkOf (path: string): FileCheck | undefined {
-    return this.files.get(path.endsWith(`/${identityFile}`) ? identityFile : path)
+  /** Returns the check for the content of the file at a path, or undefined if any content is allowed. */
+  checkOf (path: string): FileCheck | undefined {
+    if (path === headersFile) return withoutPassword
+    if (path === '_redirects' && this.#isSite) return validRedirects
+    // A key is refused in every folder, because an edit can put or move it anywhere.
+    return `/${path}`.endsWith('/identity.json') ? (content) => withoutPrivateKey(content, path) : undefined
   }
 }

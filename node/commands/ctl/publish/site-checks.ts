@@ -5,7 +5,7 @@ import { followLinks, type SiteEntry } from '../../../../src/content/sites/symli
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
-import { chunksOf, linkTargetOf } from '../upload/files.ts'
+import { chunksOf, type Found, linkTargetOf } from '../upload/files.ts'
 import type { LocalContent } from './local-content.ts'
 
 export const isSite = (name: string): boolean => name.startsWith(sitePrefix)
@@ -48,9 +48,10 @@ export async function siteNotes (content: LocalContent): Promise<readonly string
 
 /** Throws if a server would refuse to share the content because of a file such as `_redirects` or `_headers`. */
 export async function requireShareable (name: string, content: LocalContent): Promise<void> {
-  const { files } = new SharedContentCheck(name, [])
+  const check = new SharedContentCheck(name, [])
   if (content.kind === 'file') return
-  for await (const entry of content.entries({ selection: new Set(files.keys()), isUpload: false })) {
-    if (entry.kind === 'file') { for await (const _ of files.get(entry.path)?.(chunksOf(entry.content)) ?? []); }
+  const skips = ({ relative }: Found): boolean => check.checkOf(relative) === undefined
+  for await (const entry of content.entries({ skips, isUpload: false })) {
+    if (entry.kind === 'file') { for await (const _ of check.checkOf(entry.path)?.(chunksOf(entry.content)) ?? []); }
   }
 }

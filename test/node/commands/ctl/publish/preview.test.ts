@@ -55,7 +55,7 @@ it('skips the folders of peers, their disks and backups, as add does', async () 
   expect((await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--dry-run')).stderr).toContain('private key')
   expect(await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--share')).toMatchObject(failure('key public'))
   await succeed('publish', join(folder, '.ipfs-cluster'), '-n', 'a')
-  expect(await run('name', 'set', 'a', '--keep', '3', '--share')).toMatchObject(failure('key in identity.json', 2))
+  expect(await run('name', 'set', 'a', '--keep', '3', '--share')).toMatchObject(failure('key in "identity.json"', 2))
   await succeed('publish', join(folder, 'site'), '-n', 'b', '--share')
 })
 
@@ -185,4 +185,11 @@ it('writes a download to stdout, shows a version by its name on a terminal, and 
   expect(await succeed('status', 'docs')).toContain('| pinswarm/names/docs:\n')
   await succeed('rm', '--yes', 'docs')
   expect(await state()).toBeUndefined()
+})
+
+it('refuses to share a private key in a subfolder, and names its path', async () => {
+  const { run, write, folder } = await publisher()
+  await write({ 'old/identity.json': '{"private_key":"x"}' })
+  expect(await run('publish', folder, '-n', 'docs', '--share', '--dry-run'))
+    .toMatchObject(failure('the private key in "old/identity.json"'))
 })
