@@ -9,11 +9,11 @@ import type { Decrypt } from '../encryption.ts'
 import { type NamedPin, namedPins, storedPath, versionPin } from '../lookup/named-pins.ts'
 import type { Target } from '../lookup/resolve.ts'
 import { nameReader, ownNames } from '../lookup/upload-token.ts'
-import { blocksBelow } from '../publish/versions.ts'
 import { digestOf, digestOfFile, fileError, linkTargetOf } from '../upload/files.ts'
 import type { StoredEntry } from './entry.ts'
 import type { LocalEntry } from './local-entry.ts'
 import { hasSameBytes } from './same-bytes.ts'
+import { blocksBelow } from './stored-blocks.ts'
 
 export class StoredCopies {
   readonly #context: CtlContext

@@ -8,13 +8,14 @@ import { checkLimits, settingsFor, validateOptions } from '../../../../src/featu
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
 import { UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
+import { blocksBelow } from '../download/stored-blocks.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { hashContent } from './compare.ts'
 import { keepUnchanged } from './kept-entries.ts'
 import { printChanges } from './print-changes.ts'
 import { isSite, storedSiteNotes } from './site-checks.ts'
 import type { Upload } from './upload-version.ts'
-import { blocksBelow, treeOf } from './versions.ts'
+import { treeOf } from './versions.ts'
 
 /** Ends a dry run. Throws if a server would refuse the version because of its options or the state of the name. */
 function conclude (

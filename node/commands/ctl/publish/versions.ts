@@ -7,8 +7,8 @@ import type { NameState, NameVersion } from '../../../../src/content/versions/na
 import { tagLength } from '../../../../src/content/versions/version-ids.ts'
 import { hasPbLinks, inlineBlock } from '../../../../src/model/blocks/block.ts'
 import { quoted } from '../../invocation.ts'
-import { remoteCluster } from '../backup/remote-cluster.ts'
 import { type CtlContext, UsageError } from '../command.ts'
+import { blocksBelow } from '../download/stored-blocks.ts'
 
 /** Returns the version with this ID or CID. Throws unless there is exactly one, and adds `advice` if there is none. */
 export function selectVersion (
@@ -23,15 +23,6 @@ export function selectVersion (
   const remedy = backup?.hint ?? `To list its versions, run: ${program} name log ${quoted(name)}`
   const more = found === undefined && advice !== undefined ? `\n${advice}` : ''
   throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}${more}`)
-}
-
-/** How long the peer searches for a block of a version, in ms. */
-const blockTimeout = 20_000
-
-/** Returns a reader for the blocks below the pin `root`. */
-export function blocksBelow ({ client, signal, backup }: CtlContext, root: CID): BlockGet {
-  const remote = remoteCluster(client, signal, blockTimeout)
-  return backup?.blockGet ?? (async (cid) => await remote.block(root, cid))
 }
 
 /** A tree, with the reader of its blocks and their total size. */

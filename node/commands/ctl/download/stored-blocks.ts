@@ -1,0 +1,14 @@
+/** Reads single blocks from the cluster, or from the backup that is open. */
+import type { CID } from 'multiformats/cid'
+import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
+import { remoteCluster } from '../backup/remote-cluster.ts'
+import type { CtlContext } from '../command.ts'
+
+/** How long the peer searches for a block, in ms. */
+const blockTimeout = 20_000
+
+/** Returns a reader for the blocks below the pin `root`. */
+export function blocksBelow ({ client, signal, backup }: CtlContext, root: CID): BlockGet {
+  const remote = remoteCluster(client, signal, blockTimeout)
+  return backup?.blockGet ?? (async (cid) => await remote.block(root, cid))
+}
