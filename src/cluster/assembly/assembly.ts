@@ -345,7 +345,7 @@ const adderComponents = (
   members: Members,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
-): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'probe'> => ({
+): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'probe' | 'refuseOffline'> => ({
   self,
   rpc,
   connector,
@@ -356,6 +356,7 @@ const adderComponents = (
   },
   allocate: pipeline.allocateNew.bind(pipeline),
   probe: () => scale.isLarge ? async (peer) => await members.probe(peer) : undefined,
+  refuseOffline: members.refuseOffline.bind(members),
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, abort = {}) => {

@@ -16,7 +16,7 @@ export interface ReplicationComponents extends PeerContext {
   readonly acceptance: Acceptance
   readonly holders: Holders
   readonly members: () => readonly Member[]
-  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'goneSince' | 'isClockReliable'>
+  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'goneSince' | 'removedName' | 'isClockReliable'>
   /** Returns true once the peer publishes its ping. */
   readonly isReady: () => boolean
   /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */

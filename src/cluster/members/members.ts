@@ -5,6 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
+import { within } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText, every, monotonicTime, timeSince } from '../../base/component.ts'
 import type { Store, StoreOperation } from '../../base/store/store.ts'
@@ -13,6 +14,7 @@ import type { Pin } from '../../model/pin/pin.ts'
 import { keptPinTypes } from '../../model/pin/pin.ts'
 import type { Metric } from '../../network/monitor/metric.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
+import { DialError } from '../../network/transport/errors.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import type { ClusterScale } from '../scale.ts'
@@ -56,6 +58,8 @@ const pollsPerLoad = 60
 const awaitedPings = 3
 /** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
 const reconnectGrace = 2_000
+/** Time in ms for which an upload waits for a connection to a peer that is known to be offline. */
+const offlineDialTimeout = 2_000
 /** Time in ms after which an unresponsive server is forgotten, unless it is permanent or pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
 /** A server that was seen for less than this many ms is probably a script with an embedded peer, and will not return. */
@@ -71,8 +75,8 @@ const concurrentProbes = 64
 export class Members {
   readonly #components: MembersComponents
   readonly #known = new Map<string, KnownMember>()
-  /** Peers that an operator removed and that have not pinged since. */
-  readonly #removed = new Set<string>()
+  /** The names of the peers that an operator removed and that have not pinged since, by peer ID. */
+  readonly #removed = new Map<string, string>()
   /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
   readonly #probes: Probes
@@ -125,6 +129,29 @@ export class Members {
       lastSeen: clock.now(),
       host: hostId || undefined
     }, ...[...this.#known.values()].map(plain)]
+  }
+
+  /** Returns the name of a peer that an operator has removed. Pins may still be allocated to it. */
+  removedName (id: string): string | undefined {
+    return this.#removed.get(id)
+  }
+
+  /**
+   * Rejects with DialError if a peer is unresponsive or removed, and does not connect quickly. A full dial of a dead
+   * machine can take tens of seconds. It continues in the background, so a later call succeeds if the peer is only slow.
+   */
+  async refuseOffline (peer: PeerId, options: AbortOptions): Promise<void> {
+    const { clock, transport } = this.#components
+    const key = peer.toString()
+    if (this.#known.get(key)?.state !== 'silent' && !this.#removed.has(key)) return
+    try {
+      await within(clock, offlineDialTimeout, options, async (limited) => await transport.connect(peer, limited))
+    } catch (cause) {
+      options.signal?.throwIfAborted()
+      throw cause instanceof Error && cause.name === 'TimeoutError'
+        ? new DialError(`could not dial ${key}: the machine is offline`, { cause })
+        : cause
+    }
   }
 
   /**
@@ -244,7 +271,7 @@ export class Members {
     const key = peer.toString()
     const member = this.#known.get(key)
     if (member === undefined || member.state === 'present') return false
-    this.#removed.add(key)
+    this.#removed.set(key, member.name)
     this.#components.transport.forget?.(peer)
     this.#drop(key, member)
     this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember({ ...member, isRemoved: true }) })
@@ -427,7 +454,7 @@ export class Members {
         const [id, record] = [parsePeerId(key), decodeMember(value)]
         if (id === undefined || record === undefined || this.#known.has(key)) continue
         if (record.isRemoved === true) {
-          this.#removed.add(key)
+          this.#removed.set(key, record.name)
           this.#components.transport.forget?.(id)
         } else {
           this.#put(key, {

@@ -31,6 +31,8 @@ export interface AdderComponents {
    * @internal
    */
   readonly probe?: (() => ((peer: PeerId) => Promise<boolean>) | undefined) | undefined
+  /** Rejects early if a destination is known to be offline, so that the upload does not wait for it. @internal */
+  readonly refuseOffline?: ((peer: PeerId, options: AbortOptions) => Promise<void>) | undefined
   /** The minimum replication factor of pins that set none. @default -1 */
   readonly replicationFactorMin?: number | undefined
   /**

@@ -99,7 +99,7 @@ export class InventoryService {
       servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
       peers: Array.from(peers, ([id, held]) => {
-        const { name = '', lastSeen } = members.get(id) ?? {}
+        const { name = membership.removedName(id) ?? '', lastSeen } = members.get(id) ?? {}
         return {
           id,
           peername: name,

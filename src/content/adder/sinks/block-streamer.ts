@@ -12,6 +12,7 @@ import type { Block } from '../../../model/blocks/connector.ts'
 import type { NodeWithMeta } from '../../../network/rpc/methods.ts'
 import type { RpcClient } from '../../../network/rpc/rpc.ts'
 import type { Delivery } from '../adder.ts'
+import type { AdderComponents } from '../components.ts'
 import { linkedSize } from '../linked-size.ts'
 
 /** Thrown when sending blocks failed for every destination. `cause` is the first destination's error. */
@@ -23,7 +24,7 @@ class AllDestinationsFailedError extends CodedError {
   }
 }
 
-export interface StreamerComponents {
+export interface StreamerComponents extends Pick<AdderComponents, 'refuseOffline'> {
   /** The local peer, which is never dropped for being slow, because it is the best source for the others. */
   readonly self?: PeerId | undefined
   readonly rpc: Pick<RpcClient, 'stream'>
@@ -71,14 +72,14 @@ export class BlockStreamer {
   /** @param needed the number of destinations that must receive all blocks before the content is pinned */
   constructor (
     peers: readonly PeerId[],
-    { self, rpc, logger, clock = systemClock }: StreamerComponents,
+    { self, logger, clock = systemClock, ...network }: StreamerComponents,
     signal: AbortSignal,
     needed = Infinity
   ) {
     this.#logger = logger
     this.#clock = clock
     this.#startedAt = monotonicTime(clock)
-    this.#destinations = peers.map((peer) => this.#open(rpc, peer, signal))
+    this.#destinations = peers.map((peer) => this.#open(network, peer, signal))
     const ended = new AbortController()
     this.#ended = Promise.all([
       Promise.all(this.#destinations.map(({ sent }) => sent)).then(() => ended.abort(null)),
@@ -86,12 +87,17 @@ export class BlockStreamer {
     ])
   }
 
-  #open (rpc: Pick<RpcClient, 'stream'>, peer: PeerId, outer: AbortSignal): Destination {
+  #open (
+    { rpc, refuseOffline }: Pick<StreamerComponents, 'rpc' | 'refuseOffline'>,
+    peer: PeerId,
+    outer: AbortSignal
+  ): Destination {
     const channel = new Channel<NodeWithMeta>(channelLimit, ({ bytes }) => bytes.length)
     const abort = new AbortController()
     const send = async (): Promise<void> => {
       const signal = anySignal([outer, abort.signal])
       try {
+        await refuseOffline?.(peer, { signal })
         const replies = rpc.stream(peer, 'IPFSConnector.BlockStream', channel, {
           signal,
           onSent: () => destination.parts++

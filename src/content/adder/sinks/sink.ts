@@ -66,11 +66,12 @@ export interface OpenStream {
 
 export function streamTo (
   peers: readonly PeerId[],
-  { self, rpc, logger, clock }: AdderComponents,
+  { self, rpc, refuseOffline, logger, clock }: AdderComponents,
   signal: AbortSignal,
   needed?: number
 ): BlockStreamer {
-  return new BlockStreamer(peers, { self, rpc, logger: logger.forComponent('adder'), clock }, signal, needed)
+  const components = { self, rpc, refuseOffline, logger: logger.forComponent('adder'), clock }
+  return new BlockStreamer(peers, components, signal, needed)
 }
 
 /**

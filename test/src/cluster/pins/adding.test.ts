@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { AddEntry, AddOptions } from '../../../../src/content/adder/adder.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import { collect, testCid } from '../../../contract/values.ts'
@@ -40,6 +40,29 @@ it('a server sends its pings, and accepts an add, while a slow disk delays its c
 })
 
 describe('adding content to a cluster', () => {
+  it('waits only briefly for a peer that is known to be offline, but uses it if it has returned', async () => {
+    const cluster = await runningCluster(2)
+    const [a, b] = [cluster.at(0), cluster.at(1)]
+    const add = async (name: string): Promise<unknown> =>
+      await collect(a.peer.add(files(name), { pin: defaultPinOptions }))
+    cluster.network.partition([b.id])
+    await cluster.until(() => expect(a.peer.members?.()[1]?.state).toBe('silent'))
+    const dials = vi.spyOn(a.transport, 'connect').mockImplementation(async (_, options) => {
+      await cluster.clock.sleep(3_600_000, options)
+      throw new Error('no response')
+    })
+    const onAdded = vi.fn<() => void>()
+    void add('offline').then(onAdded)
+    await cluster.until(() => expect(onAdded).toHaveBeenCalled())
+    expect(a.peer.metrics('ping')).toHaveLength(2)
+
+    dials.mockRestore()
+    cluster.network.heal()
+    const uploads = vi.spyOn(b.connector, 'blockPutStream')
+    await add('returned')
+    expect(uploads).toHaveBeenCalled()
+  })
+
   it('avoids a peer that has just disconnected, unless the factors need it', async () => {
     const cluster = new TestCluster()
     const [a, , roomy] = [cluster.create(), cluster.create(), cluster.create({ storageMax: 10n ** 15n })]

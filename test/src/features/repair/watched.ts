@@ -18,6 +18,7 @@ export async function watched (member: Member): Promise<Replication> {
       all: () => peer.members(),
       left: async () => {},
       forget: async () => false,
+      removedName: () => undefined,
       goneSince: () => new Map(),
       isClockReliable: () => true
     },

@@ -242,6 +242,7 @@ describe('peers rm with CRDT', () => {
     await removal
     await cluster.clock.advance(40_000)
     expect([drainingAt(b), await holdersAt(b)]).toEqual([[c.id.toString()], [c.id.toString()]])
+    expect(await rpcOf(b).call(b.id, 'Replication.Inventory', {})).toContain('"peername":"peer-3"')
     cluster.network.heal()
     await cluster.until(() => expect([a, b, c].flatMap(drainingAt)).toEqual([]))
   })
