@@ -72,10 +72,16 @@ export function activitiesOf (
     )
   if (report?.reconciler === undefined) return fetching
   const { queued, draining } = report
+  // A file without a reachable copy has no source from which it could move.
+  const moves = draining.map(({ id, name, pins }) => {
+    const peer = inventory.peers.find((each) => each.id === id)
+    const count = peer === undefined || peer.unavailable.files === 0 ? pins : peer.files - peer.unavailable.files
+    return { name: machineName(id, name || peer?.peername), count: Math.min(count, pins) }
+  })
   return [
     ...fetching,
     ...queued > 0 ? [`${files(queued, 'is', 'are', noun)} about to be assigned to another machine.`] : [],
-    ...draining.filter(({ pins }) => pins > 0)
-      .map(({ id, name, pins }) => `${files(pins, 'has', 'have', noun)} yet to move off ${machineName(id, name)}.`)
+    ...moves.filter(({ count }) => count > 0)
+      .map(({ name, count }) => `${files(count, 'has', 'have', noun)} yet to move off ${name}.`)
   ]
 }

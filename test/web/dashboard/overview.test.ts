@@ -1,7 +1,7 @@
 /** Tests what the overview concludes from an inventory: the headline, the machines, the tasks and the graph. */
 import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
-import { repairStarts } from '../../../src/api/overview/activities.ts'
+import { activitiesOf, repairStarts } from '../../../src/api/overview/activities.ts'
 import { headlineOf, type Knowledge } from '../../../src/api/overview/headline.ts'
 import { machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
@@ -267,6 +267,15 @@ it.each([
     caveats
   } as unknown as ReplicationReport
   expect(repairStarts(inventoryOf({ at_risk: 4 }, { peers }), report).get('b')).toContain(text)
+})
+
+it.each([
+  [4, ['6 items have yet to move off b.']],
+  [10, []]
+])('promises no move for the %i files of a removed machine that have no source', (count, expected) => {
+  const peers = [peer('b', { problem: 'offline', unavailable: total(count) })]
+  const report = { reconciler: {}, queued: 0, draining: [{ id: 'b', name: '', pins: 10 }] }
+  expect(activitiesOf(inventoryOf({}, { peers }), report as unknown as ReplicationReport)).toEqual(expected)
 })
 
 describe('the network graph', () => {
