@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../../base/async/backoff.ts'
 import { raceSignal } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../../base/component.ts'
 import { errorText, timeSince } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
@@ -46,6 +47,9 @@ const pinChanges = {
   removedEarlier: ['pins:removed', earlier('removed')]
 } satisfies Record<string, readonly [HistoryKind, (items: string, count: number) => string]>
 type Change = keyof typeof pinChanges
+type Direction = 'pinned' | 'unpinned'
+
+const directionOf = (change: Change): Direction => pinChanges[change][0] === 'pins:removed' ? 'unpinned' : 'pinned'
 
 /** A number of pins, with the names of the first few and the CID of the first. */
 interface Pins {
@@ -70,6 +74,8 @@ const maxMergeTime = 3_600_000
 const memberMergeTime = 600_000
 /** A new pin that is this many ms old is an earlier change, even if the peer has not noticed that it was cut off. */
 const maxDelay = 600_000
+/** The number of pins whose last change is remembered, so that a change that undoes it can be listed after it. */
+const maxRemembered = 1000
 
 const noPins = (): Pins => ({ count: 0, names: [] })
 /** The changes that have no entry yet. An `old` pin has either arrived late, or been given other holders by repair. */
@@ -101,6 +107,10 @@ export class Recorder implements Startable {
   /** Whether the last save failed. */
   #hasFailed = false
   #noted = nothingNoted()
+  /** The last change of each recently changed pin, by the end of its CID. A collision only causes an extra entry. */
+  readonly #directions = new LruMap<string, Direction>(maxRemembered)
+  /** The direction of the last noted change that has undone an earlier one. Its entry must be the newer of the two. */
+  #reversal: Direction | undefined
   /** The size that the pinset would have if all noted pins had replaced existing ones. */
   #expected = 0
   /** When the peer began to fetch the changes that it has missed. Undefined while it is not catching up. */
@@ -115,7 +125,10 @@ export class Recorder implements Startable {
 
   /** Wraps the hooks of the consensus. Unlike the peer's events, they provide the name of a removed pin. */
   hooks (inner: PinsetHooks): PinsetHooks {
-    const note = (pins: Pins, cid: CID, pin: Pin | undefined): void => {
+    const note = (direction: Direction, pins: Pins, cid: CID, pin: Pin | undefined): void => {
+      const key = String.fromCharCode(...cid.bytes.subarray(-4))
+      if ((this.#directions.get(key) ?? direction) !== direction) this.#reversal = direction
+      this.#directions.set(key, direction)
       if (pins.count++ === 0) pins.cid = cid.toString()
       if (pins.names.length < maxNamed && pin !== undefined && pin.name !== '') {
         pins.names = [...pins.names, titleOf(pin)]
@@ -123,14 +136,14 @@ export class Recorder implements Startable {
     }
     return {
       pinned: (pin) => {
-        if (!isInternal(pin)) note(this.#groupOf(pin), pin.cid, pin)
+        if (!isInternal(pin)) note('pinned', this.#groupOf(pin), pin.cid, pin)
         inner.pinned(pin)
       },
       unpinned: (cid, pin) => {
         this.#expected--
         const { removed, removedEarlier } = this.#noted
         // A removal has no timestamp.
-        if (!isInternal(pin)) note(this.#catchingUpSince === undefined ? removed : removedEarlier, cid, pin)
+        if (!isInternal(pin)) note('unpinned', this.#catchingUpSince === undefined ? removed : removedEarlier, cid, pin)
         inner.unpinned(cid, pin)
       }
     }
@@ -212,6 +225,7 @@ export class Recorder implements Startable {
 
   #reset (): void {
     this.#noted = nothingNoted()
+    this.#reversal = undefined
     this.#expected = this.#components.cluster().pinCount()
   }
 
@@ -219,6 +233,7 @@ export class Recorder implements Startable {
     const { recent, old, removed, pinnedEarlier, removedEarlier } = this.#noted
     this.#record('pinnedEarlier', pinnedEarlier)
     this.#record('removedEarlier', removedEarlier)
+    if (this.#reversal === 'pinned') this.#record('removed', removed)
     // The hooks do not distinguish a new pin from a replaced one, but the size of the pinset does. If there are both,
     // the names cannot be assigned to either.
     let growth = Math.max(0, this.#components.cluster().pinCount() - this.#expected)
@@ -229,7 +244,7 @@ export class Recorder implements Startable {
       this.#record('changed', share(pins.count - added))
       growth -= added
     }
-    this.#record('removed', removed)
+    if (this.#reversal !== 'pinned') this.#record('removed', removed)
     this.#reset()
   }
 
@@ -237,7 +252,9 @@ export class Recorder implements Startable {
     if (more.count === 0) return
     const { clock } = this.#components
     const found = this.#merged.get(change)
-    const last = found !== undefined && timeSince(clock, found.at) <= mergeGap
+    const isOvertaken = this.#reversal === directionOf(change) && [...this.#merged]
+      .some(([other, { entry }]) => directionOf(other) !== this.#reversal && entry.id > (found?.entry.id ?? 0))
+    const last = found !== undefined && !isOvertaken && timeSince(clock, found.at) <= mergeGap
         && timeSince(clock, Date.parse(found.entry.time)) <= maxMergeTime
       ? found
       : undefined

@@ -39,6 +39,19 @@ it('records added, changed and removed pins by name, and a bulk import as one en
   ])
 })
 
+it.each([0, 3_000])('lists the last change of a file first, with %i ms between changes', async (gap) => {
+  const { cluster, peer, texts } = await recording()
+  const add = async (): Promise<unknown> => await peer.pin(testCid(0), { name: 'notes.txt' })
+  const remove = async (): Promise<unknown> => await peer.unpin(testCid(0))
+  const newestAfter = async (...changes: ReadonlyArray<() => Promise<unknown>>): Promise<string | undefined> => {
+    for (const change of changes) await change().then(async () => await cluster.clock.advance(gap))
+    return texts()[0]
+  }
+  expect(await newestAfter(add, remove, add)).toMatch(/^Added “notes.txt”/)
+  expect(await newestAfter(remove)).toMatch(/^Removed “notes.txt”/)
+  expect(await newestAfter(add)).toMatch(/^Added “notes.txt”/)
+})
+
 it.each<[string, MemberOptions]>([
   ['server', {}],
   ['tab', { lightPeer: { keepEverywhere: false } }]
