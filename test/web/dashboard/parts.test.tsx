@@ -29,6 +29,12 @@ function find<T extends Element> (root: ParentNode, selector: string): T {
   return found
 }
 
+it('renders the commands in an error message as code', () => {
+  const root = draw(<Failure what="Could not add" error={new Error('a`b`c is refused. Run `pinswarm peers ls`')} />)
+  expect(root.textContent).toBe('Could not add: a`b`c is refused. Run pinswarm peers ls')
+  expect(find(root, 'code').textContent).toBe('pinswarm peers ls')
+})
+
 it('does not submit a form again while its button is busy', () => {
   const send = vi.fn<() => void>()
   const form = (busy: boolean): HTMLElement =>

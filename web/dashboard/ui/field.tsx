@@ -1,6 +1,7 @@
 /** Labelled form controls. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useId } from 'preact/hooks'
+import { withCode } from './with-code.tsx'
 
 export interface FieldProps {
   readonly label: string
@@ -59,7 +60,7 @@ export function Field (
         }}
       />
       {note !== undefined && (
-        <p id={`${id}-note`} class="field-note" role={error === undefined ? undefined : 'alert'}>{note}</p>
+        <p id={`${id}-note`} class="field-note" role={error === undefined ? undefined : 'alert'}>{withCode(note)}</p>
       )}
     </div>
   )

@@ -7,6 +7,7 @@ import { problemText } from '../problem.ts'
 import { Button } from './button.tsx'
 import type { IconName } from './icons.tsx'
 import { Icon } from './icons.tsx'
+import { withCode } from './with-code.tsx'
 
 export interface EmptyProps {
   readonly icon?: IconName | undefined
@@ -50,7 +51,7 @@ export function ErrorState ({ title, error, onRetry }: ErrorStateProps): JSX.Ele
         <Icon name="warning" size={28} />
       </span>
       <h2>{title}</h2>
-      <p class="state-detail" title={errorText(error)}>{problemText(error)}</p>
+      <p class="state-detail" title={errorText(error)}>{withCode(problemText(error))}</p>
       {onRetry !== undefined && (
         <div class="state-action">
           <Button icon="recover" onClick={onRetry}>Try again</Button>
@@ -67,7 +68,7 @@ export function Notice (
   return (
     <div class={`notice ${tone}`} role={tone === 'error' ? 'alert' : undefined}>
       {tone !== 'note' && <Icon name="warning" />}
-      <div>{children}</div>
+      <div>{withCode(children)}</div>
     </div>
   )
 }
@@ -84,7 +85,7 @@ export function Failure ({ what, error }: { readonly what: string, readonly erro
   }, [error])
   return (
     <Notice tone="error">
-      <span ref={end}>{what}: {problemText(error)}</span>
+      <span ref={end}>{what}: {withCode(problemText(error))}</span>
       {candidates !== undefined && (
         <ul class="reasons" aria-label="Machines">
           {candidates.map((same) => <li key={same.reason}>{candidatesText([same])}</li>)}

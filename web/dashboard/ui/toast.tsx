@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { problemText } from '../problem.ts'
 import { Button } from './button.tsx'
+import { withCode } from './with-code.tsx'
 
 export interface ToastOptions {
   readonly text: string
@@ -66,7 +67,7 @@ export function Toasts (): JSX.Element {
     <div class="toasts" role="status" aria-live="polite">
       {toasts.map((item) => (
         <div key={item.id} class={`toast ${item.tone ?? 'note'}`}>
-          <span class="toast-text">{item.text}</span>
+          <span class="toast-text">{item.tone === 'error' ? withCode(item.text) : item.text}</span>
           {item.undo !== undefined && (
             <Button
               tone="quiet"

@@ -21,6 +21,7 @@ import {
   useLoaded,
   ViewHead
 } from '../ui/index.ts'
+import { withCode } from '../ui/with-code.tsx'
 import { PeerSettings } from './settings/peer-settings.tsx'
 import { StoragePanel } from './storage.tsx'
 
@@ -104,7 +105,7 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
           [
             'IPFS',
             ipfs === undefined || ipfs.error !== ''
-              ? explainError(ipfs?.error ?? '–')
+              ? withCode(explainError(ipfs?.error ?? '–'))
               : <CopyText key="ipfs" text={ipfs.id?.toString() ?? ''} label="Copy the IPFS ID" />
           ],
           [

@@ -4,6 +4,7 @@ import { keptExpiryReason } from '../../../../src/model/pin/kept-options.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Notice, plural, Progress } from '../../ui/index.ts'
+import { withCode } from '../../ui/with-code.tsx'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
 import { isActive, uploadsOf } from '../../uploads/uploads.ts'
 import { useUploads } from './uploading.tsx'
@@ -21,7 +22,7 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
     case 'failed':
       return (
         <p class="upload-error" role="alert">
-          <span>{state.error}</span>{' '}
+          <span>{withCode(state.error)}</span>{' '}
           {state.canRetry && <Button icon="recover" onClick={() => uploads.retry(id)}>Try again</Button>}
         </p>
       )

@@ -10,6 +10,7 @@ import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Icon, LinkButton, Panel, toast, toastError } from '../../ui/index.ts'
+import { withCode } from '../../ui/with-code.tsx'
 
 interface Props {
   readonly session: Session
@@ -85,8 +86,8 @@ export function Attention ({ tasks, ...props }: Props & { readonly tasks: readon
           <li key={title} class={isUrgent === true ? 'bad' : 'busy'}>
             <Icon name="warning" size={20} />
             <div>
-              <h3>{title}</h3>
-              <p class="muted">{advice}</p>
+              <h3>{withCode(title)}</h3>
+              <p class="muted">{withCode(advice)}</p>
             </div>
             {action !== undefined && mayChange(props.session) && (
               <ActionButton action={action} peer={peer} {...props} />

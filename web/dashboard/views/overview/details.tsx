@@ -23,6 +23,7 @@ import {
   useLoaded,
   useMembers
 } from '../../ui/index.ts'
+import { withCode } from '../../ui/with-code.tsx'
 import { NetworkGraph } from './graph.tsx'
 
 interface Props {
@@ -100,7 +101,11 @@ const columns = (machines: readonly Machine[]): ReadonlyArray<Column<PeerInfo>> 
     title: 'Version',
     cell: ({ version, error, ipfs }) => {
       const problem = error === '' ? ipfs?.error ?? '' : error
-      return problem === '' ? version : <Badge tone="bad" title={problem}>{explainError(problem)}</Badge>
+      return problem === '' ? version : (
+        <Badge tone="bad" title={problem}>
+          <span>{withCode(explainError(problem))}</span>
+        </Badge>
+      )
     }
   },
   {

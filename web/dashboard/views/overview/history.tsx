@@ -12,6 +12,7 @@ import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import type { Loaded, Tone } from '../../ui/index.ts'
 import { Badge, Button, formatBytes, formatTime, Panel, useInterval, useLoaded, valueOf } from '../../ui/index.ts'
+import { withCode } from '../../ui/with-code.tsx'
 
 function placeholderOf (loaded: Loaded<unknown>): string {
   if (loaded.kind === 'loading') return 'Loading…'
@@ -26,10 +27,13 @@ const tones: Partial<Record<HistoryKind, Tone>> = {
 }
 
 function Line ({ entry: { kind, text, cid, time } }: { readonly entry: HistoryEntry }): JSX.Element {
+  const shown = kind.startsWith('pins:') ? text : withCode(text)
   return (
     <li>
       <Badge tone={tones[kind] ?? 'idle'}>
-        {cid === undefined || kind === 'pins:removed' ? text : <a href={hrefOf('pins', cid)}>{text}</a>}
+        {cid === undefined || kind === 'pins:removed'
+          ? <span>{shown}</span>
+          : <a href={hrefOf('pins', cid)}>{shown}</a>}
       </Badge>
       <time class="num muted" dateTime={time} title={formatTime(Date.parse(time))}>{moment(Date.parse(time))}</time>
     </li>

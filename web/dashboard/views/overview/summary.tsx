@@ -7,6 +7,7 @@ import { isFull } from '../../../../src/features/alerts/machines.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import type { IconName, Tone } from '../../ui/index.ts'
 import { Icon, LinkButton } from '../../ui/index.ts'
+import { withCode } from '../../ui/with-code.tsx'
 
 const icons: Readonly<Record<Tone, IconName>> = { good: 'safe', busy: 'warning', bad: 'warning', idle: 'unknown' }
 
@@ -31,7 +32,7 @@ export function Summary (
             </>
           )}
         </h1>
-        {notes.length > 0 && <p>{notes.join(' ')}</p>}
+        {notes.length > 0 && <p>{withCode(notes.join(' '))}</p>}
       </div>
       {isEmpty
         ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>

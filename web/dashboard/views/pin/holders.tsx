@@ -32,6 +32,7 @@ import {
 } from '../../ui/index.ts'
 import { Shortlist } from '../../ui/shortlist.tsx'
 import { statusLabel, toneOf } from '../../ui/status.tsx'
+import { withCode } from '../../ui/with-code.tsx'
 import { useMachineName } from '../../use-names.ts'
 import { labelOf } from '../pins/row-text.ts'
 import type { Statuses } from './details.ts'
@@ -90,7 +91,7 @@ function Status (row: Row): JSX.Element {
   return (
     <div>
       <StatusBadge status={info.status} />
-      {info.error !== '' && <p class="holder-error" title={info.error}>{explainStatus(info)}</p>}
+      {info.error !== '' && <p class="holder-error" title={info.error}>{withCode(explainStatus(info))}</p>}
     </div>
   )
 }
@@ -199,7 +200,7 @@ function Summary (counts: Copies): JSX.Element {
   const [tone, label] = labelOf(counts)
   return (
     <p class="num">
-      <Badge tone={tone}>{label}:</Badge>{' '}
+      <Badge tone={tone}>{state === 'unavailable' ? 'No reachable copy' : label}:</Badge>{' '}
       <span role="status">
         <strong>{formatCount(copies)} of {formatCount(expected)}</strong> {expected === 1 ? 'copy' : 'copies'}
         {state === 'unknown' && ' confirmed'}
