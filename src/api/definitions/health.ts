@@ -102,7 +102,7 @@ export const healthApi = define({
       name: optional(text),
       status: optional(text).about({ type: undefined, ...ref('TrackerStatus') }),
       missing: optional(integer).about('number of missing blocks; their descendants may be missing too'),
-      corrupt: optional(integer).about('number of blocks whose stored bytes do not match their CID; omitted if zero'),
+      corrupt: optional(integer).about('number of blocks whose stored bytes are damaged; omitted if zero'),
       mended: optional(boolean).about('whether the repair succeeded; omitted if no repair was attempted'),
       error: optional(text),
       progress: optional(object({

@@ -4,13 +4,15 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import { FingerprintSet } from '../../base/collections/fingerprint-set.ts'
 import { type BlockReader, type BlockResult, readHashed } from '../../content/ipfs/dag/check-dag.ts'
 import { nodeOf } from '../../content/ipfs/dag/dag-walk.ts'
+import type { PeerConnector } from '../../content/ipfs/peer-connector.ts'
 import { isLeaf } from '../../model/blocks/block.ts'
-import type { IpfsConnector } from '../../model/blocks/connector.ts'
+
+type Connector = Pick<PeerConnector, 'blockGetLocal' | 'isBlockDamaged'>
 
 export class SharedReader implements BlockReader {
   /** The number of bytes that have been read. */
   bytes = 0
-  readonly #connector: Pick<IpfsConnector, 'blockGetLocal'>
+  readonly #connector: Connector
   readonly #signal: AbortSignal
   readonly #reads = new TaskGroup()
   /**
@@ -20,7 +22,7 @@ export class SharedReader implements BlockReader {
    */
   readonly #intact = new FingerprintSet()
 
-  constructor (connector: Pick<IpfsConnector, 'blockGetLocal'>, signal: AbortSignal) {
+  constructor (connector: Connector, signal: AbortSignal) {
     this.#connector = connector
     this.#signal = signal
   }
@@ -36,6 +38,9 @@ export class SharedReader implements BlockReader {
     // Pins that are checked concurrently reach their shared blocks at about the same time.
     return await this.#reads.singleFlight(node, async () => {
       const bytes = await readHashed(this.#connector, cid, { signal: this.#signal })
+      if (bytes === undefined && await this.#connector.isBlockDamaged(cid)) {
+        return Object.assign(new Error(`block ${cid} is corrupt or unreadable`), { name: 'CorruptBlockError' })
+      }
       if (!(bytes instanceof Uint8Array)) return bytes
       this.bytes += bytes.length
       if (isLeaf({ cid, bytes })) this.add([node])

@@ -44,7 +44,7 @@ export interface PinCheck {
   readonly status: TrackerStatus
   /** Number of blocks found missing. Their descendants may be missing too. Undefined if the blocks were not read. */
   readonly missing?: number | undefined
-  /** Number of blocks whose stored bytes do not match their CID. Undefined if none were found. */
+  /** Number of blocks whose stored bytes are damaged. Undefined if none were found. */
   readonly corrupt?: number | undefined
   /** Whether the repair succeeded. Undefined if none was attempted. */
   readonly mended?: boolean | undefined
@@ -279,7 +279,7 @@ class Verification {
     }
   }
 
-  /** Reads every block of the pin. An unreadable block counts as missing. */
+  /** Reads every block of the pin. An unreadable block counts as missing with kubo, and otherwise as corrupt. */
   async #read (pin: Pin): Promise<Damage | undefined> {
     return await checkDag(pin, this.#reader, {
       signal: this.#signal,

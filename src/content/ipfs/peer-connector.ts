@@ -47,6 +47,8 @@ interface BuiltInMethods {
    * stored. Other peers rely on this when they delete their own copies.
    */
   readonly wasHashed: (root: CID) => boolean
+  /** Returns true if `blockGetLocal` omits this block although it is stored, because it is corrupt or unreadable. */
+  readonly isBlockDamaged: (cid: CID) => Promise<boolean>
   /** Searches for blocks that have reappeared in the storage without the store noticing. */
   readonly findBlocks: (options: AbortOptions) => Promise<void>
   readonly unclaimedBytes: () => number
@@ -163,6 +165,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
 
     onIncomplete: (listener) => builtIn.onIncomplete?.(listener),
     wasHashed: (root) => builtIn.wasHashed?.(root) ?? false,
+    isBlockDamaged: async (cid) => await builtIn.isBlockDamaged?.(cid) ?? false,
     findBlocks: async (options) => await builtIn.findBlocks?.(options),
     unclaimedBytes: () => builtIn.unclaimedBytes?.() ?? 0,
     async *unclaimed (options) {

@@ -119,6 +119,13 @@ describe('a corrupt block', () => {
     return { peer, shared: shared.root, dags, unrelated }
   }
 
+  it('is reported as corrupt by verify, not as missing', async () => {
+    const { peer, shared, dags } = await sharing()
+    await peer.damage(shared, 'flipped bit')
+    const found = (await peer.verify(false)).flatMap((step) => 'pin' in step ? [step.pin] : [])
+    expect(found).toMatchObject(dags.map(() => ({ corrupt: 1, missing: 0 })))
+  })
+
   it.each<[string, (peer: DamagedPeer, cid: CID) => Promise<unknown>]>([
     ['a read', (peer, cid) => peer.connector.blockGet(cid).catch(() => {})],
     ['a request from another peer', (peer, cid) => peer.connector.blockGetLocal(cid)],

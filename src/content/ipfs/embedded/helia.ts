@@ -428,6 +428,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await this.#read(cid, options)
   }
 
+  /** @internal */
+  async isBlockDamaged (cid: CID): Promise<boolean> {
+    return await this.#storage.peekDamaged?.(cid) !== undefined
+  }
+
   /**
    * Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin as
    * incomplete.
