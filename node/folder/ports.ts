@@ -2,19 +2,10 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { randomInt } from 'node:crypto'
-import { createSocket } from 'node:dgram'
-import { once } from 'node:events'
-import { createServer } from 'node:net'
 import type { Config } from '../../src/config/config.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
-import { codeOf } from '../system/files.ts'
+import { type Binding, isPortInUse } from '../system/port-in-use.ts'
 import { defaultPeerName } from './folder.ts'
-
-interface Binding {
-  readonly host: string
-  readonly port: number
-  readonly isUdp: boolean
-}
 
 /**
  * The range from which free ports are selected. They are saved in the configuration, and must still be free at later
@@ -22,19 +13,6 @@ interface Binding {
  */
 const freePortRange = { first: 20_000, last: 29_999 } as const
 const maxAttempts = 1000
-
-/** Binds a port as a peer would, and releases it. Rejects if binding fails. */
-async function probe ({ host, port, isUdp }: Binding): Promise<void> {
-  const socket = isUdp
-    ? createSocket(host.includes(':') ? 'udp6' : 'udp4').bind({ port, address: host, exclusive: true })
-    : createServer().listen({ port, host, exclusive: true })
-  // Close the socket on failure too, because even an unbound UDP socket keeps the process alive.
-  try {
-    await once(socket, 'listening')
-  } finally {
-    await once(socket.close(), 'close')
-  }
-}
 
 /**
  * Extracts the host and port of a listen address. Returns undefined for Unix sockets and DNS names, and for QUIC
@@ -50,13 +28,7 @@ function bindingOf (address: Multiaddr): Binding | undefined {
 
 async function isInUse (address: Multiaddr): Promise<boolean> {
   const binding = bindingOf(address)
-  if (binding === undefined || binding.port === 0) return false
-  try {
-    await probe(binding)
-    return false
-  } catch (error) {
-    return codeOf(error) === 'EADDRINUSE'
-  }
+  return binding !== undefined && await isPortInUse(binding)
 }
 
 const withPort = (address: Multiaddr, port: number): Multiaddr =>

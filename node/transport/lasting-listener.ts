@@ -8,6 +8,7 @@
  */
 import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
 import { needMembers } from '../../src/network/transport/private-members.ts'
+import { isPortInUse } from '../system/port-in-use.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 
@@ -39,6 +40,8 @@ interface Socket {
 
 /** Sockets whose listener has stopped, by port. */
 const idle = new Map<number, { readonly socket: Socket, readonly host: string, readonly timer: NodeJS.Timeout }>()
+/** The ports that this process has bound. The addon may keep one after closing it, and can then use it again. */
+const bound = new Set<number>()
 let holds = 0
 
 /** Interval between checks for resources that keep the process alive, in ms. */
@@ -77,7 +80,13 @@ export const lastingListener = (create: TransportFactory): TransportFactory => (
 function reuseSockets (listener: DirectListener): void {
   const start = listener.startUDPMuxServer
   listener.startUDPMuxServer = (host, port, family) => {
-    const socket = takeOver(listener, host, port) ?? open(listener, (self) => start.call(self, host, port, family))
+    const socket = takeOver(listener, host, port) ?? open(listener, async (self) => {
+      // Test the port first, because the addon reports a failure only with log lines on stdout.
+      if (!bound.has(port) && await isPortInUse({ host, port, isUdp: true })) throw new Error('the UDP port is in use')
+      const server = await start.call(self, host, port, family).server
+      bound.add(server.address().port)
+      return server
+    })
     const mux: MuxServer = {
       peerId: listener.components.peerId,
       owner: listener,
@@ -89,9 +98,7 @@ function reuseSockets (listener: DirectListener): void {
         (cause: unknown) => {
           // The library never removes the entry of a socket that failed to open. Hide it, so that a retry can succeed.
           mux.port = -1
-          throw new Error(`cannot listen for webrtc-direct on ${host}, UDP port ${port}. Is the port in use?`, {
-            cause
-          })
+          throw cause
         }
       )
     }
@@ -103,10 +110,10 @@ function reuseSockets (listener: DirectListener): void {
  * Opens a socket. The library passes the socket's connections to the object that opened it, so that object is a proxy
  * for whichever listener currently uses the socket.
  */
-function open (listener: DirectListener, start: (self: DirectListener) => MuxServer): Socket {
+function open (listener: DirectListener, start: (self: DirectListener) => Promise<StunServer>): Socket {
   const current = { listener }
   const self = new Proxy({} as DirectListener, { get: (_, name): unknown => Reflect.get(current.listener, name) })
-  return Object.assign(current, { server: start(self).server })
+  return Object.assign(current, { server: start(self) })
 }
 
 function takeOver (listener: DirectListener, host: string, port: number): Socket | undefined {

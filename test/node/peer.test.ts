@@ -322,7 +322,7 @@ test('a peer starts on a webrtc-direct port that was in use at its first attempt
   const socket = createSocket('udp4').bind(0, '127.0.0.1')
   await once(socket, 'listening')
   const options = listeningOn(`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`)
-  await expect(start('peer', options)).rejects.toThrow('webrtc-direct')
+  await expect(start('peer', options)).rejects.toThrow(/webrtc-direct: .*the UDP port is in use/)
   await once(socket.close(), 'close')
   expect((await start('peer', options)).addresses()).toHaveLength(1)
 })
