@@ -1,11 +1,13 @@
 /** Main module of `ipfs-cluster-service`: parses the arguments, runs the command and returns the exit code. */
+import { dirname } from 'node:path'
+import { isLockTaken } from '../../folder/lock.ts'
 import { loggerFromEnvironment } from '../../observations/logger.ts'
 import type { Values } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
 import { serviceProgram } from './commands.ts'
 import type { ServiceContext } from './context.ts'
-import { doing, reportError } from './context.ts'
+import { doing, reportError, waysToStop } from './context.ts'
 import type { commonFlags } from './flags.ts'
 
 export type ProcessContext = Omit<ServiceContext, 'folder' | 'logger'>
@@ -25,5 +27,12 @@ export async function runService (args: readonly string[], streams: ProcessConte
     const logger = await doing('setting the log level', () => loggerFromEnvironment({ loglevel, debug }, environment))
     const { defaultFolder, folderAt } = await import('../../folder/folder.ts')
     return await run({ ...streams, logger, folder: folderAt(config ?? defaultFolder(environment)) })
-  }).catch((error: unknown) => reportError(serviceProgram.name, error, streams))
+  }).catch((error: unknown) => {
+    const code = reportError(serviceProgram.name, error, streams)
+    // Go's message stays as it is, but does not help with a server that runs in the background.
+    if (error instanceof Error && isLockTaken(error.cause)) {
+      streams.err(`If a server is running in this folder, stop it first, ${waysToStop(dirname(error.cause.path))}.\n`)
+    }
+    return code
+  })
 }

@@ -204,9 +204,11 @@ describe('daemon refuses to start', () => {
     expect(expected.code).toBe(1)
     const { code, stderr } = await service(['daemon'])
     expect(code).toBe(1)
-    expect(stderr).toBe(
-      `error obtaining execution lock: lock ${folder}/cluster.lock: someone else has the lock. If no other ipfs-cluster-service process is running, remove ${folder}/cluster.lock, or make sure that the config folder is writable for the user running ipfs-cluster-service.\n`
-    )
+    expect(stderr.split('\n')).toEqual([
+      `error obtaining execution lock: lock ${folder}/cluster.lock: someone else has the lock. If no other ipfs-cluster-service process is running, remove ${folder}/cluster.lock, or make sure that the config folder is writable for the user running ipfs-cluster-service.`,
+      expect.stringContaining(`-c ${folder} autostart off`),
+      ''
+    ])
     await lock.release()
   })
 
