@@ -7,28 +7,28 @@ import { nodeKuboPost } from './kubo-post.ts'
 
 type KuboAt = Pick<IpfsHttpConfig, 'nodeMultiaddress' | 'nodeAuthorization'>
 
-/** Returns the result of `query`, or false if kubo does not respond. */
+/** Returns the result of `query`, or undefined if kubo does not respond. */
 async function ask (
   { nodeMultiaddress, nodeAuthorization }: KuboAt,
   query: (kubo: KuboConnector) => Promise<boolean>
-): Promise<boolean> {
+): Promise<boolean | undefined> {
   const poster = nodeKuboPost()
   try {
     const options = { requestTimeout: 10_000, authorization: nodeAuthorization, post: poster.post }
     return await query(new KuboConnector(nodeMultiaddress, { logger: silentLogger }, options))
   } catch {
-    return false
+    return undefined
   } finally {
     poster.close()
   }
 }
 
 export const isKuboOnline = async (config: KuboAt, signal: AbortSignal): Promise<boolean> =>
-  await ask(config, async (kubo) => await kubo.id({ signal }).then(() => true))
+  await ask(config, async (kubo) => await kubo.id({ signal }).then(() => true)) ?? false
 
-/** Returns true if kubo responds, and its configuration does not say that it syncs each block. */
-export const leavesBlocksUnsynced = async (config: KuboAt): Promise<boolean> =>
-  await ask(config, async (kubo) => !await kubo.syncsBlocks())
+/** Returns true if kubo's configuration says that it syncs each block, and undefined if kubo does not respond. */
+export const syncsBlocks = async (config: KuboAt): Promise<boolean | undefined> =>
+  await ask(config, async (kubo) => await kubo.syncsBlocks())
 
 /** Polls kubo once per second until it responds. Returns false after `limit` ms. */
 export async function waitForKubo (config: KuboAt, limit: number): Promise<boolean> {

@@ -7,10 +7,12 @@ import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { inspectRewards } from '../../features/rewards/inspect-rewards.ts'
 import { inspectFolder } from '../../folder/folder.ts'
-import { leavesBlocksUnsynced } from '../../ipfs/kubo-queries.ts'
+import { syncsBlocks } from '../../ipfs/kubo-queries.ts'
 import { inspectStart } from '../../preflight.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError } from './context.ts'
+import { queryPeers } from './join/running-peer.ts'
+import { sharedNodeText } from './shared-node.ts'
 
 export interface ConfigCheckFlags {
   readonly resync?: boolean
@@ -33,10 +35,8 @@ export function findingLine ({ level, key, text, value, variable }: Finding, fil
   return printable(`${level}: ${key}${text}${details.length === 0 ? '' : ` [${details.join(', ')}]`}`) + '\n'
 }
 
-export async function configCheck (
-  { folder, environment, out, err }: ServiceContext,
-  { resync }: ConfigCheckFlags
-): Promise<void> {
+export async function configCheck (context: ServiceContext, { resync }: ConfigCheckFlags): Promise<void> {
+  const { folder, environment, out, err } = context
   let findings = new Findings()
   let file = 'service.json'
   try {
@@ -50,7 +50,17 @@ export async function configCheck (
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     await inspectRewards(folder, inspected.identity?.peerId.toString(), inspected.config.rewards, findings)
     const { ipfsConnector } = inspected.config
-    if (ipfsConnector.kind === 'ipfshttp' && await leavesBlocksUnsynced(ipfsConnector.ipfshttp)) err(unsyncedNote)
+    if (ipfsConnector.kind === 'ipfshttp') {
+      const syncs = await syncsBlocks(ipfsConnector.ipfshttp)
+      if (syncs === undefined) err('Skipped the check that kubo syncs its blocks, because kubo does not respond.\n')
+      if (syncs === false) err(unsyncedNote)
+      const peers = isRunning ? await queryPeers(context, inspected.config) : undefined
+      if (peers === undefined) {
+        err('Skipped the check that no other server uses this kubo, which needs a running server.\n')
+      }
+      const shared = sharedNodeText(inspected.identity?.peerId, peers ?? [])
+      if (shared !== undefined) findings.warn('ipfs_connector.ipfshttp.node_multiaddress', `: ${shared}`)
+    }
     if (isRunning) {
       err('Skipped the check for ports in use, because a server is running in this folder.\n')
     }

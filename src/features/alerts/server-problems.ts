@@ -184,8 +184,8 @@ const identity = eachServer('identity', 'alert', ({ name, sharesIdentity }) => {
   }
 })
 
-const sharedNode = eachServer('shared_node', 'alert', ({ name, sharesNodeWith: other }) => {
-  if (other === undefined) return undefined
+/** Describes that the server `name` uses the IPFS node of the server `other`. */
+export function sharedNodeProblem (name: string, other: string): Problem {
   return {
     title: `${name} and ${other} use the same IPFS node, so their copies count as one`,
     advice: sentences(
@@ -193,7 +193,13 @@ const sharedNode = eachServer('shared_node', 'alert', ({ name, sharesNodeWith: o
       'If the two kubos are clones, stop one instead, run "ipfs key rotate -o old" on it, and start it again.'
     )
   }
-})
+}
+
+const sharedNode = eachServer(
+  'shared_node',
+  'alert',
+  ({ name, sharesNodeWith: other }) => other === undefined ? undefined : sharedNodeProblem(name, other)
+)
 
 export const serverSources = [
   offline,

@@ -279,6 +279,14 @@ describe('the connection status printed by join', () => {
     expect(messages.slice(1)).toEqual(['Connected to 2 machines.\n'])
   })
 
+  test('warns if another server uses the same IPFS node', async () => {
+    const on = (number: number, node: number): PeerInfo =>
+      ({ ...member(number), peerName: `server-${number}`, ipfs: { id: testPeer(node) } }) as PeerInfo
+    const { messages, clock } = report('203.0.113.1', [on(1, 10), on(2, 11), on(3, 10)])
+    await clock.advance(2000)
+    expect(messages.join()).toContain('Warning: server-1 and server-3 use the same IPFS node')
+  })
+
   test('is printed when a joining Raft peer cannot reach any member and gives up', async () => {
     const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
     await init({ CLUSTER_LISTENMULTIADDRESS: address }, '--consensus', 'raft')

@@ -314,6 +314,7 @@ describe.runIf(has('kubo')).concurrent(`a server with kubo${needs('kubo')}`, () 
       for (const name of ['1', '2', '3', '4', '5', '6']) files.push(await cluster.add(name, 'all', 4))
       await cluster.expectUnsafe(...files)
       expect(await subject.must('ls')).toContain('1 of 2')
+      expect(await subject.must('service config check')).toMatch(/^warning: .* use the same IPFS node/m)
       await cluster.expectAlert(/use the same IPFS node.* Start another kubo/)
       await cluster.keepingChunks(async () => {
         await subject.must('pin set --all --copies 1 --yes')

@@ -1,9 +1,12 @@
 /** Reports whether a peer that `pinswarm join` has started reaches its cluster. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import type { AbortOptions, Clock } from '../../../../src/base/component.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
+import type { PeerInfo } from '../../../../src/network/rpc/methods.ts'
 import { isLocal, withoutPeer } from '../../../../src/network/transport/addresses.ts'
+import { sharedNodeText } from '../shared-node.ts'
 
 /** Time in ms to wait for a connection before reporting that no peer was reached. */
 const warnAfter = 20_000
@@ -25,16 +28,14 @@ interface Responses {
   readonly count: number
   /** Why other peers did not respond, for example because they use a different secret. */
   readonly errors: readonly string[]
+  readonly peers: readonly PeerInfo[]
 }
 
 async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abort: AbortOptions): Promise<Responses> {
-  let count = 0
-  const errors: string[] = []
-  for await (const { id, error } of cluster?.peers(abort) ?? []) {
-    if (error !== '') errors.push(`${id.toString()}: ${error}`)
-    else if (!id.equals(cluster?.peerId)) count++
-  }
-  return { count, errors }
+  const peers = cluster === undefined ? [] : await toArray(cluster.peers(abort))
+  const count = peers.filter(({ id, error }) => error === '' && !id.equals(cluster?.peerId)).length
+  const errors = peers.flatMap(({ id, error }) => error === '' ? [] : `${id.toString()}: ${error}`)
+  return { count, errors, peers }
 }
 
 /** Formats the failure message: the addresses that were tried, and troubleshooting hints. */
@@ -65,8 +66,11 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
   // More peers are discovered shortly after the first, so report the count once it stops growing.
   for (let previous = 0;;) {
     await clock.sleep(interval, abort)
-    const { count, errors } = await responses(cluster(), abort)
-    if (count > 0 && count <= previous) return err(`Connected to ${plural(count, 'machine')}.\n`)
+    const { count, errors, peers } = await responses(cluster(), abort)
+    if (count > 0 && count <= previous) {
+      const warning = sharedNodeText(cluster()?.peerId, peers)
+      return err(`Connected to ${plural(count, 'machine')}.\n${warning === undefined ? '' : `Warning: ${warning}\n`}`)
+    }
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity

@@ -5,9 +5,11 @@ import type { ClusterClient } from '../../../../src/api/client.ts'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type { CreatedInvitation } from '../../../../src/api/definitions/invitations.ts'
 import { joinPageApi } from '../../../../src/api/definitions/join-page.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/network/join/join-page.ts'
+import type { PeerInfo } from '../../../../src/network/rpc/methods.ts'
 import { localApi } from '../../../apis/local-api.ts'
 import { readLocalToken } from '../../../folder/local-tokens.ts'
 import type { ServiceContext } from '../context.ts'
@@ -16,6 +18,8 @@ import { doing } from '../context.ts'
 /** Timeouts in ms. A change gets more time than a query, because it writes files and may generate a certificate. */
 const queryTimeout = 2000
 const changeTimeout = 30_000
+/** Timeout in ms for the list of peers, for which the running peer queries all others. */
+const peersTimeout = 15_000
 
 /** Returns undefined if the folder's peer is not running. */
 async function localClient (
@@ -71,6 +75,17 @@ export async function queryRunningPeer (
     return { addresses, joinPage: await clientOf(joinPageApi, client.json).joinPage().catch(() => undefined) }
   } catch (error) {
     context.logger.forComponent('service').debug('failed to get the addresses of the running peer:', error)
+    return undefined
+  }
+}
+
+/** Lists the peers of the folder's running peer. Returns undefined if it is not running, or does not respond. */
+export async function queryPeers (context: ServiceContext, config: Config): Promise<readonly PeerInfo[] | undefined> {
+  try {
+    const client = await localClient(context, config, peersTimeout)
+    return client && await toArray(client.peers())
+  } catch (error) {
+    context.logger.forComponent('service').debug('failed to list the peers of the running peer:', error)
     return undefined
   }
 }

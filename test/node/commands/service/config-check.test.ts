@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
+import { freePort } from '../../../ports.ts'
 import { certificate } from '../../http/certificate.ts'
 import type { RunResult } from '../run-in-process.ts'
 import { runInProcess } from '../run-in-process.ts'
@@ -193,6 +194,12 @@ test('reports an address in use, unless a server is running in the folder', asyn
     stdout: '',
     stderr: expect.stringContaining('a server is running in this folder') as string
   })
+})
+
+test('names the checks that it skips while kubo and the server are stopped', async () => {
+  const kubo = `/ip4/127.0.0.1/tcp/${await freePort()}`
+  await service(['init', '--force', '--ipfs', 'kubo'], { ...quiet, CLUSTER_IPFSHTTP_NODEMULTIADDRESS: kubo })
+  expect((await check()).stderr).toMatch(/^Skipped .* syncs its blocks.*\nSkipped .* no other server uses this kubo/)
 })
 
 test('reports a missing LevelDB binary, and creates no database to find out', async () => {
