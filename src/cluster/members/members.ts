@@ -75,8 +75,8 @@ const concurrentProbes = 64
 export class Members {
   readonly #components: MembersComponents
   readonly #known = new Map<string, KnownMember>()
-  /** The names of the peers that an operator removed and that have not pinged since, by peer ID. */
-  readonly #removed = new Map<string, string>()
+  /** Peers that an operator removed and that have not pinged since. */
+  readonly #removed = new Map<string, Pick<KnownMember, 'name' | 'since'>>()
   /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
   readonly #probes: Probes
@@ -133,7 +133,7 @@ export class Members {
 
   /** Returns the name of a peer that an operator has removed. Pins may still be allocated to it. */
   removedName (id: string): string | undefined {
-    return this.#removed.get(id)
+    return this.#removed.get(id)?.name
   }
 
   /**
@@ -271,7 +271,7 @@ export class Members {
     const key = peer.toString()
     const member = this.#known.get(key)
     if (member === undefined || member.state === 'present') return false
-    this.#removed.set(key, member.name)
+    this.#removed.set(key, member)
     this.#components.transport.forget?.(peer)
     this.#drop(key, member)
     this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember({ ...member, isRemoved: true }) })
@@ -290,7 +290,8 @@ export class Members {
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
       // Skip this peer's own ping, and any ping that arrived before its sender was found to be unresponsive.
-      if (peer.equals(self) || (before?.state === 'silent' && before.since >= at && before.since <= now)) continue
+      const silent = before?.state === 'silent' ? before : this.#removed.get(key)
+      if (peer.equals(self) || (silent !== undefined && silent.since >= at && silent.since <= now)) continue
       pinged.add(key)
       this.#removed.delete(key)
       if (before?.state === 'present' && before.ping === metric) continue
@@ -454,7 +455,7 @@ export class Members {
         const [id, record] = [parsePeerId(key), decodeMember(value)]
         if (id === undefined || record === undefined || this.#known.has(key)) continue
         if (record.isRemoved === true) {
-          this.#removed.set(key, record.name)
+          this.#removed.set(key, { name: record.name, since: -Infinity })
           this.#components.transport.forget?.(id)
         } else {
           this.#put(key, {
