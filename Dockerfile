@@ -1,4 +1,4 @@
-# The server image. Build it with `docker build -t pinswarm .`, and see docs/setup.md.
+# The server image. Build it with `docker build -t pinswarm .`, and see docs/containers.md.
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
