@@ -1,4 +1,4 @@
-/** Creates, recognizes and locks the folder of a backup. docs/reference/store.md describes its format. */
+/** Creates, recognizes and locks the folder of a backup. docs/reference/backup-rules.md describes its format. */
 import { access, constants, mkdir, readdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { AbortOptions } from '../../../src/base/component.ts'
