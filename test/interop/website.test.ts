@@ -78,7 +78,7 @@ test.skipIf(!has('caddy'))(`deploys a site with a token, and serves it over HTTP
     expect(code, stderr).toBe(0)
     return { stdout: stdout.toString(), stderr }
   }
-  const [dryRun = '', publish = '', log = '', rollback = '', unshare = '', createToken = '', ciJob = ''] =
+  const [dryRun = '', publish = '', log = '', rollback = '', unshare = '', share = '', createToken = '', ciJob = ''] =
     (blocks('sh') + blocks('yaml')).match(/(?<=pinswarm ).*/g) ?? []
   await vi.waitFor(async () => await Promise.all([visit(), visit('/health', 'localhost')]), { timeout: 20_000 })
 
@@ -102,6 +102,10 @@ test.skipIf(!has('caddy'))(`deploys a site with a token, and serves it over HTTP
   const [earlier = ''] = /^\w+(?=.*replaced)/m.exec((await pinswarm(log)).stdout) ?? []
   await pinswarm(rollback.replace('VERSION', earlier))
   expect(await visit()).toEqual({ status: 200, body: 'one' })
-  await pinswarm(unshare)
-  expect(await visit()).toMatchObject({ status: 404 })
+  for (const [command, body] of [[share, 'one'], [publish, 'two']] as const) {
+    await pinswarm(unshare)
+    expect(await visit()).toMatchObject({ status: 404 })
+    await pinswarm(command)
+    expect(await visit()).toEqual({ status: 200, body })
+  }
 }, 120_000)
