@@ -4,7 +4,7 @@ import type { Command } from './command.ts'
 import { isPinswarm } from './command.ts'
 import { StepError, UsageError } from './flags.ts'
 import { UnknownFlagError } from './parse.ts'
-import { didYouMean, similarCommands, similarNames } from './suggest.ts'
+import { commandAdvice, didYouMean, similarCommands, similarNames } from './suggest.ts'
 
 /**
  * Formats an error as `error: MESSAGE` for `pinswarm`. The other programs use the formats of the Go implementation:
@@ -31,6 +31,7 @@ export function usageText (program: string, words: readonly string[], error: Usa
 /** Formats the `pinswarm` error for an unknown subcommand of `group`. `words` is the command path of the group. */
 export function unknownCommandText (words: readonly string[], group: Command, unknown: string): string {
   const shown = (name: string): string => `'${[...words, name].join(' ')}'`
-  const message = `unknown command ${shown(unknown)}${didYouMean(similarCommands(unknown, group).map(shown))}`
-  return usageText('pinswarm', words, new UsageError(message))
+  const advice = commandAdvice.get([...words, unknown].join(' '))
+  const hint = advice === undefined ? didYouMean(similarCommands(unknown, group).map(shown)) : `. ${advice}`
+  return usageText('pinswarm', words, new UsageError(`unknown command ${shown(unknown)}${hint}`))
 }

@@ -34,7 +34,31 @@ const synonyms = new Map(
     unpin: 'rm',
     upload: 'add',
     download: 'get',
-    machines: 'peers'
+    machines: 'peers',
+    start: 'on',
+    enable: 'on',
+    stop: 'off',
+    disable: 'off'
+  })
+)
+
+const toStart = "To start the server, run pinswarm without a command. To start it in the background, use 'autostart on'"
+
+/** The advice for commands that `pinswarm` lacks, and for which a command with a similar name would be wrong. */
+export const commandAdvice: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    'start': toStart,
+    'run': toStart,
+    'serve': toStart,
+    'stop': "To stop the server, press Ctrl-C in its terminal. If it runs in the background, use 'autostart off'",
+    'restart':
+      "To restart the server, press Ctrl-C in its terminal, and start it again. If it runs in the background, use 'autostart on'",
+    'name share': "Did you mean 'share'?",
+    'name get': "Did you mean 'get'?",
+    'name cat': "Did you mean 'cat'?",
+    'name publish': "Did you mean 'publish'?",
+    'name add': "Did you mean 'publish' or 'name put'?",
+    'peers add': "Did you mean 'invite'?"
   })
 )
 

@@ -43,6 +43,13 @@ describe('errors', () => {
       1,
       "'service' must come before all options other than --config, as in: pinswarm service [options] COMMAND"
     ],
+    [
+      'start',
+      1,
+      "unknown command 'start'. To start the server, run pinswarm without a command. To start it in the background, use 'autostart on'"
+    ],
+    ['autostart stop', 1, "unknown command 'autostart stop'. Did you mean 'autostart off'?"],
+    ['name share', 3, "unknown command 'name share'. Did you mean 'share'?"],
     ['xyzzy', 1, "unknown command 'xyzzy'"],
     ['pin list', 3, "unknown command 'pin list'. Did you mean 'pin ls'?"],
     ['token craete', 1, "unknown command 'token craete'. Did you mean 'token create'?"],
@@ -57,6 +64,12 @@ describe('errors', () => {
   ])('pinswarm %s', async (line, code, message) => {
     const result = await pinswarm(line)
     expect([result.code, result.stdout, result.stderr.split('\n')[0]]).toEqual([code, '', `error: ${message}`])
+  })
+
+  test('name -r if a folder is added without it', async () => {
+    expect((await client(`add ${folder}`)).stderr).toBe(
+      `error: ${folder} is a folder. To add it with its files, use -r\n`
+    )
   })
 
   test('of the API reach stdout only as JSON', async () => {

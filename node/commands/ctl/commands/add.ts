@@ -208,7 +208,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       : await (await import('../encryption.ts')).encryptionTo(given.encryptTo)
     const isPinswarm = context.program === 'pinswarm'
     const walk = await LocalWalk.of(given, { includesHidden: () => given.hidden, skipUnreadable: given.skipUnreadable })
-    const sources = await sourcesOf(args, { stdinName: given.name || 'stdin', recursive: given.recursive, walk })
+    const stdinName = given.name || 'stdin'
+    const sources = await sourcesOf(args, { stdinName, recursive: given.recursive, isPinswarm, walk })
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name

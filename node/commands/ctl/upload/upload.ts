@@ -78,6 +78,8 @@ export interface Source {
 interface SourceOptions {
   readonly stdinName: string
   readonly recursive: boolean
+  /** If false, errors have the text of the Go implementation. */
+  readonly isPinswarm: boolean
   readonly walk: LocalWalk
 }
 
@@ -89,13 +91,17 @@ async function isSame (one: Source, other: Source): Promise<boolean> {
   return one.local !== undefined && other.local !== undefined && await haveSameContent(one.path, other.path)
 }
 
-function sourceOf (given: string, { stdinName, recursive, walk }: SourceOptions): Source {
+function sourceOf (given: string, { stdinName, recursive, isPinswarm, walk }: SourceOptions): Source {
   if (given === '-') return { path: given, name: stdinName, identity: given }
   if (isUrl(given)) return { path: given, name: nameOfUrl(given), identity: given }
   const path = recoverPath(given)
   const stats = statOf(path)
   if (stats.isDirectory() && !recursive) {
-    throw new UsageError(`${given} is a directory, but Recursive option is not set`)
+    throw new UsageError(
+      isPinswarm
+        ? `${given} is a folder. To add it with its files, use -r`
+        : `${given} is a directory, but Recursive option is not set`
+    )
   }
   return { path, name: basename(resolve(path)), identity: `${stats.dev} ${stats.ino}`, local: walk.open(path) }
 }
