@@ -6,6 +6,8 @@ import { abortWith } from '../../../src/base/async/signals.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
+import type { Streams } from '../prompt.ts'
+import { StallNotice } from './stall-notice.ts'
 
 export interface ContentSource {
   /** Opens a CID or a content path. */
@@ -55,20 +57,28 @@ export interface OpenBackup extends ContentSource {
  * Returns the open backup if there is one, and otherwise a source that reads from the cluster. Pass `reader` if the
  * token cannot read content by CID.
  */
-export const sourceOf = (
-  { client, backup }: { readonly client: JsonClient, readonly backup?: OpenBackup | undefined },
+export function sourceOf (
+  { client, backup, err }: Pick<Streams, 'err'> & {
+    readonly client: JsonClient,
+    readonly backup?: OpenBackup | undefined
+  },
   reader: Pick<JsonClient, 'content'> = client
-): ContentSource =>
-  backup ?? {
+): ContentSource {
+  const stalls = new StallNotice(err)
+  return backup ?? {
     node: async (path, options) => {
-      const response = await reader.content(path, options)
-      return { ...await nodeOf(response), cid: response.header('etag')?.split('"')[1] ?? '' }
+      const response = await stalls.during(reader.content(path, options))
+      const node = { ...await nodeOf(response), cid: response.header('etag')?.split('"')[1] ?? '' }
+      if (node.kind === 'file') return { ...node, content: stalls.between(node.content) }
+      return node.kind === 'directory' ? { ...node, entries: stalls.between(node.entries) } : node
     },
     car: async (path, { signal, timeout }) => {
       const query = new URLSearchParams({
         format: 'car',
         ...timeout !== undefined && { timeout: `${Math.ceil(timeout)}ms` }
       })
-      return (await client.requestBytes('GET', escapedPath(path), { signal, query })).body
+      const { body } = await stalls.during(client.requestBytes('GET', escapedPath(path), { signal, query }))
+      return stalls.between(body)
     }
   }
+}
