@@ -123,15 +123,17 @@ export function waitBar (
       const words = Object.values(asObject(status['peer_map'] ?? {}, 'peer_map')).map((info) =>
         asText(asObject(info, 'peer_map')['status'], 'status')
       )
-      const wanted = limit > 0
-        ? Math.min(limit, words.length)
-        : words.filter((word) => target === 'unpinned' || word !== 'remote').length
-      const reached = Math.min(wanted, words.filter((word) => word === target).length)
+      const wanted = target === 'pinned'
+        ? Math.max(0, limit) || words.filter((word) => word !== 'remote').length
+        : Math.min(limit > 0 ? limit : Infinity, words.length)
+      const reached = words.filter((word) => word === target).length
+      // A full bar would promise success, although the check of the copies that follows can still fail.
+      if (reached >= wanted) return
       const others = [...new Set(words.filter((word) => word !== target && word !== 'remote'))].map((word) =>
         `${words.filter((each) => each === word).length} ${word}`
       )
       write(
-        `${clearLine}${drawBar(wanted === 0 ? 1 : reached / wanted)} ${
+        `${clearLine}${drawBar(reached / wanted)} ${
           [`${reached} of ${wanted} ${target}`, ...others, `${Math.floor((now() - begin) / 1000)} s`].join(', ')
         }`
       )

@@ -41,12 +41,13 @@ test('progress bars show the current progress', () => {
     '',
     `[${'.'.repeat(24)}] 0 of 2 pinned, 1 pinning, 1 pin_queued, 0 s`,
     `[${'#'.repeat(12)}${'.'.repeat(12)}] 1 of 2 pinned, 1 pinning, 2 s`,
-    `[${'#'.repeat(24)}] 2 of 2 pinned, 2 s`,
     ''
   ])
   shown = ''
   waitBar('unpinned', 5, write, () => time).update(peers('unpinned', 'pinned'))
   expect(shown).toContain('1 of 2 unpinned, 1 pinned')
+  waitBar('pinned', 2, write, () => time).update(peers('pinned'))
+  expect(shown).toContain('1 of 2 pinned')
   shown = ''
   time = 0
   const bar = progressBar(2000, write, () => time)
@@ -79,7 +80,7 @@ test.skipIf(!isInstalled('script'))('progress bars are shown and cleared on a te
   const { host } = await prepare()
   expect(await onTerminal(host, `pin add --wait ${cid}`)).toEqual([
     0,
-    expect.stringMatching(/ 0 of 2 pinned, 2 pinning, \d s[\s\S]* 2 of 2 pinned, \d s<clear>QmT78z/)
+    expect.stringMatching(/ 0 of 2 pinned, 2 pinning, \d s<clear>QmT78z/)
   ])
 })
 
