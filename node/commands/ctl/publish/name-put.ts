@@ -2,6 +2,7 @@
 import { basename, resolve } from 'node:path'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { command, toggle, UsageError } from '../command.ts'
 import { requireName } from '../lookup/requests.ts'
 import { walkFlags } from '../upload/local-walk.ts'
@@ -12,6 +13,7 @@ import { destinationOf, editName } from './path-edit.ts'
 import { findKept, placedEntries } from './put-entries.ts'
 import { isSite } from './site-checks.ts'
 import { StoredPaths } from './stored-paths.ts'
+import { printNewCidsWarning } from './upload-version.ts'
 
 const putFlags = {
   ...versionFlags,
@@ -43,13 +45,22 @@ A file replaces the file at its path. A folder is merged with the folder at its 
     const { walk, content, totals } = await openLocal(context, source, state)
     // As for cp, `.` and `folder/.` stand for the entries of the folder.
     const sourceName = basename(source) === '.' ? '' : basename(resolve(source))
-    await editName(context, state, async ({ current }) => {
+    await editName(context, state, async (before) => {
+      const { current } = before
       const stored = new StoredPaths(context, current)
       const top = await destinationOf(target, sourceName, content.kind === 'file' ? stored : undefined)
       const placed = { content, totals, top }
-      const { kept, uploaded } = hasAttributes
-        ? { kept: new Set<string>(), uploaded: totals }
-        : await findKept(context, placed, stored)
+      const everything = { kept: new Set<string>(), uploaded: totals }
+      const unchanged = hasAttributes && !current.shared ? everything : await findKept(context, placed, stored)
+      const { kept, uploaded } = hasAttributes ? everything : unchanged
+      const check = async (version: NameVersion): Promise<void> => {
+        const now = new StoredPaths(context, version)
+        for (const path of hasAttributes ? Array.from(unchanged.kept, (each) => pathBelow(top, each)) : []) {
+          const isSame = (await now.cidAt(path))?.equals(await stored.cidAt(path)) === true
+          if (isSame || await stored.folderAt(path) !== undefined) continue
+          return printNewCidsWarning(context, before, version, true)
+        }
+      }
       const links: string[] = []
       for await (const { kind, relative } of isSite(state.name) ? content.paths() : []) {
         if (kind === 'symlink') links.push(pathBelow(top, relative))
@@ -58,6 +69,7 @@ A file replaces the file at its path. A folder is merged with the folder at its 
         source: () => ({ kind: 'edit', entries: placedEntries(placed, kept) }),
         uploaded,
         links,
+        check,
         options: {
           size: uploaded.bytes,
           refuseShrink: !flags.allowShrink,

@@ -5,7 +5,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
 import { countChanges } from '../../../../src/content/versions/changes.ts'
-import type { NameSource, NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
+import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { requireName, sendVersion } from '../lookup/requests.ts'
@@ -27,6 +27,8 @@ export interface PathEdit {
   readonly links?: readonly string[]
   /** A sentence to print instead of the counts of changed files. */
   readonly summary?: string
+  /** Prints further warnings about the new version. */
+  readonly check?: (version: NameVersion) => Promise<void>
 }
 
 /** The maximum number of attempts while other clients change the name. */
@@ -63,12 +65,13 @@ export function requireNoConflicts ({ program }: CtlContext, { name, conflicts }
 /** Prints the result. The version is already published, so a failure to read it is printed instead of thrown. */
 async function report (
   context: Context,
-  { uploaded, links = [], summary }: PathEdit,
+  { uploaded, links = [], summary, check }: PathEdit,
   outcome: Outcome,
   before: NameState
 ): Promise<void> {
   const { version } = outcome
   const inspect = async (): Promise<Outcome['changes']> => {
+    await check?.(version)
     if (isSite(version.name)) {
       const [stored, broken] = [new StoredPaths(context, version), [] as string[]]
       for (const path of links) if (!await stored.isServed(path)) broken.push(path)

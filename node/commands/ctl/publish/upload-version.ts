@@ -56,7 +56,7 @@ async function sendDifferences (
   if (typeof found === 'string') return `the current version cannot be read (${found})`
   if (content.kind === 'file' && found.length > 0) return undefined
   const edit = editOf(found)
-  if (edit === undefined) return 'the current version is not a folder that can be edited'
+  if (edit === undefined) return 'the current version is not a folder that can be reused'
   const { remove, selection } = edit
   const uploaded = content.kind === 'file' ? { files: 0, bytes: 0 } : await content.totals({ selection })
   try {
@@ -73,7 +73,11 @@ async function sendDifferences (
     return { ...result, uploaded, changes: await countChanges(found) }
   } catch (error) {
     const isUnreadable = error instanceof ApiError && error.code === 500 && readFailures.has(error.errorCode)
-    if (!isUnreadable && errorCodeOf(error) !== 'edit_refused') throw error
+    // The server's message is about an edit, which the user has not asked for.
+    if (errorCodeOf(error) === 'edit_refused') {
+      return 'the current version is incomplete, or differs too much to be reused'
+    }
+    if (!isUnreadable) throw error
     return `the current version cannot be reused (${errorText(error)})`
   }
 }
@@ -128,19 +132,27 @@ async function cacheUploaded (
 export async function warnOfNewCids (
   context: PublishContext,
   { content, totals }: Upload,
-  { name, current, versions }: NameState,
+  state: NameState,
   version: NameVersion
 ): Promise<void> {
-  if (!current.shared) return
-  const [now, before] = [treeOf(context, version), treeOf(context, current)]
+  if (!state.current.shared) return
+  const [now, before] = [treeOf(context, version), treeOf(context, state.current)]
   const kept = await keepUnchanged(context, { content, totals }, now, before).catch(() => undefined)
-  if (kept?.hasKept === false) return
+  if (kept?.hasKept !== false) printNewCidsWarning(context, state, version, kept !== undefined)
+}
+
+export function printNewCidsWarning (
+  context: PublishContext,
+  { name, current, versions }: NameState,
+  version: NameVersion,
+  isCertain: boolean
+): void {
   const rollback = `${context.program} name rollback ${quoted(name)} ${
     versionId(current, [version, ...versions])
   } --share`
   context.err(
     `Warning: this upload ${
-      kept === undefined ? 'may have given' : 'gave'
+      isCertain ? 'gave' : 'may have given'
     } unchanged files or folders new CIDs, and links to their old CIDs no longer work. To restore them, run: ${
       printable(rollback)
     }\n`

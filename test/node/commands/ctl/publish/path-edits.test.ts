@@ -130,6 +130,14 @@ it('applies the rules for shared versions', async () => {
   expect((await shared('put', 'site:example.com', local('new'))).stderr).toContain('will not be served: new/bad\n')
 })
 
+it('warns if stored times give unchanged files of a shared name new CIDs', async () => {
+  const { run, publish, local } = await editor()
+  await publish({ 'in/a': 'a' }, '--share')
+  const put = async () => (await run('name', 'put', 'docs', local('in'), '--preserve-mtime', '--share')).stderr
+  expect(await put()).toContain('gave unchanged files or folders new CIDs')
+  expect(await put()).not.toContain('new CIDs')
+})
+
 it('keeps a concurrent change, but never undoes an unshare or discards a conflict', async () => {
   const { run, succeed, publish, publishConflict, names, expectFiles } = await editor()
   await publish({ a: 'a' }, '--share')

@@ -147,7 +147,7 @@ it('uploads everything if the edit is refused, or the current version cannot be 
   const { publish, names, connector } = await publisher()
   await publish({ a: 'one', b: 'b' })
   vi.spyOn(names, 'publish').mockRejectedValueOnce(editRefused('no holder'))
-  expect(await publish()).toMatchObject({ uploaded: { files: 2 }, stderr: failure('no holder').stderr })
+  expect(await publish()).toMatchObject({ uploaded: { files: 2 }, stderr: failure('is incomplete').stderr })
   vi.spyOn(connector, 'blockGet').mockRejectedValueOnce(new Error('lost'))
   expect(await publish({ a: 'two' })).toMatchObject({
     uploaded: { files: 2 },
