@@ -314,7 +314,7 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect(stderr).toMatch(new RegExp(`${corrupt}: block \\w+ is corrupt`))
     expect(stderr).toContain(`${missing}: kubo does not have block`)
     expect(stderr).toContain(`${shallow}: the cluster has a direct pin`)
-    expect(stderr).toContain('--allow-hidden ".env" with: pinswarm name set files --share')
+    expect(stderr).toContain('with: pinswarm name set files --share --allow-hidden .env')
     const pins = await collect(peer.client.pins())
     expect([pins.length, pins.filter(isShared).map(({ cid }) => String(cid))]).toEqual([3, [good]])
     expect((await peer.client.names.get('files'))?.current.shared).toBe(false)

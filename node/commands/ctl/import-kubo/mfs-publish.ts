@@ -4,7 +4,6 @@
  */
 import { CID } from 'multiformats/cid'
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import type { ApiError } from '../../../../src/api/errors.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import { HeadsChangedError, type NameVersion } from '../../../../src/content/versions/names.ts'
@@ -52,7 +51,6 @@ async function publish (
   { name, tag, content }: MfsStep,
   { extent, share, heads }: Change
 ): Promise<NameVersion | undefined> {
-  const describe = (error: ApiError): string => hiddenFileAdvice(error, context.program, name) ?? error.message
   const options = {
     share,
     request: importRequest(tag, extent),
@@ -63,9 +61,10 @@ async function publish (
   await run.each('Publishing the MFS', [pinWith(content, { name })], async (_, { signal }) => {
     const result = await nameCalls(context.client)
       .publish(name, { kind: 'path', path: `/ipfs/${content}` }, { ...options, signal })
-      .catch((cause: unknown) => {
+      .catch(async (cause: unknown) => {
         if (cause instanceof HeadsChangedError) throw new IncompleteFileError(cause.message, { cause })
-        return rethrow(cause, describe)
+        const advice = await hiddenFileAdvice(context, cause, name, content.toString())
+        return rethrow(cause, ({ message }) => advice ?? message)
       })
     version = result.version
   })

@@ -1,6 +1,7 @@
 /** Lists pins as users know them: without the parts of sharded files, and with one entry for each published name. */
 import { absent } from '../../../../src/api/client/many.ts'
 import type { SelectionRequest } from '../../../../src/api/client/query.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { stateOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
@@ -85,6 +86,12 @@ export async function* namedPins (
     : { namePrefix: versionPrefix + filter.namePrefix }
   for await (const pin of query(context, filter)) if (pin.published === undefined) yield pin
   for await (const pin of query(context, ofVersions)) if (pin.published !== undefined) yield pin
+}
+
+/** Returns the versions of all published names. */
+export async function allVersions (context: PinSource): Promise<readonly NameVersion[]> {
+  const pins = await toArray(query(context, { namePrefix: versionPrefix }))
+  return pins.flatMap(({ published }) => published?.versions ?? [])
 }
 
 /** Looks up the pin of a CID. If the CID is not pinned, returns an entry without a name or a date. */

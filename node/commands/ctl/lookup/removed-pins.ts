@@ -3,13 +3,15 @@ import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { linksApi } from '../../../../src/api/definitions/links.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
-import { asText } from '../../../../src/base/encoding/go/json.ts'
+import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import { publishedName } from '../../../../src/features/sharing/titles.ts'
 import { sameRemoval } from '../../../../src/model/pin/versions.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { type CtlContext, isForPerson, UsageError } from '../command.ts'
 import { supported } from '../editing.ts'
 import { parseCid } from '../ids.ts'
-import { type NamedPin, type PinSource, versionPin } from './named-pins.ts'
+import { allVersions, type NamedPin, type PinSource, versionPin } from './named-pins.ts'
 import { isName, matchNames, onlyPin, publishedPrefix, withTag } from './resolve.ts'
 
 const listCommand = 'pin restore --list'
@@ -83,6 +85,30 @@ export async function cidsToErase (context: CtlContext, args: readonly string[])
       }`
     )
   })
+}
+
+/** Returns the name of a pin. A version is shown as `NAME@VERSION`. */
+export function nameOfPin (json: JsonObject): string {
+  const pin = { cid: asText(json['cid'], 'cid'), name: asText(json['name'], 'name') }
+  const name = publishedName(pin)
+  return name === undefined ? pin.name : withTag({ ...pin, name })
+}
+
+/**
+ * Maps each CID to the other versions, stored or removed, that have the same content. Call this before erasing, which
+ * deletes the records of removed versions.
+ */
+export async function versionsKeeping (
+  { client, signal }: CtlContext,
+  cids: readonly string[]
+): Promise<ReadonlyMap<string, readonly NameVersion[]>> {
+  const listPins: PinSource['listPins'] = (filter) => client.removedPins({ ...filter, signal })
+  // Ignore errors, because the versions only improve a message.
+  const lists = await Promise.all([allVersions({ client, signal }), allVersions({ client, signal, listPins })])
+    .catch(() => [])
+  const [versions, erased] = [new Map(lists.flat().map((version) => [version.cid, version])), new Set(cids)]
+  const others = Map.groupBy([...versions.values()].filter(({ cid }) => !erased.has(cid)), ({ content }) => content)
+  return new Map(cids.map((cid) => [cid, others.get(versions.get(cid)?.content ?? cid) ?? []]))
 }
 
 /** On a terminal, warns that removing these pins revokes their private links. Each pin is a CID or `/ipfs/CID`. */

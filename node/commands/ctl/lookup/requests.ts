@@ -8,6 +8,7 @@ import { ApiError } from '../../../../src/api/errors.ts'
 import { backoffTime } from '../../../../src/base/async/backoff.ts'
 import { systemClock } from '../../../../src/base/component.ts'
 import type { NameSource, NameState, PublishResult } from '../../../../src/content/versions/names.ts'
+import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { uploadBar } from '../progress.ts'
 import { namedPins } from './named-pins.ts'
@@ -36,13 +37,20 @@ export async function findName (context: CtlContext, name: string): Promise<Name
   return undefined
 }
 
-/** Returns the state of a published name, given as `NAME` or `/name/NAME`. Throws if the name does not exist. */
-export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
+/** Returns the state of a published name, given as `NAME` or `/name/NAME`. */
+export async function findGivenName (context: CtlContext, text: string): Promise<NameState | undefined> {
   const bare = withoutPrefix(text)
-  const state = await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))
+  // The @ in the argument for a site starts a version, so an error about the host name would mislead.
+  if (bare.startsWith(sitePrefix) && bare.includes('@')) return undefined
+  return await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))
+}
+
+/** Like `findGivenName`, but throws if the name does not exist. */
+export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
+  const state = await findGivenName(context, text)
   if (state !== undefined) return state
   throw new UsageError(
-    `the name ${JSON.stringify(text)} does not exist. ${
+    `the name ${JSON.stringify(text)} does not exist. ${text.includes('@') ? 'Give it without any @VERSION. ' : ''}${
       context.backup?.hint ?? `To list the names, run: ${context.program} name ls`
     }`
   )

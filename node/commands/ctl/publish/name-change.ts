@@ -7,10 +7,11 @@ import { defaultSettings, headsOf } from '../../../../src/content/versions/histo
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { quoted } from '../../invocation.ts'
-import { command, type CommandContext, dashed, repeated, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, type CtlContext, dashed, repeated, toggle, UsageError } from '../command.ts'
 import { printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
-import { requireName, sendVersion } from '../lookup/requests.ts'
+import { findGivenName, requireName, sendVersion } from '../lookup/requests.ts'
+import { meaningsOf } from '../lookup/resolve.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
 import { destinationOf, editName, innerPath, requireNoConflicts } from './path-edit.ts'
@@ -125,11 +126,17 @@ async function removePaths (context: CommandContext<typeof rmFlags>): Promise<vo
   })
 }
 
+/** Splits `NAME@VERSION`, unless a name has exactly that text. */
+async function splitVersion (context: CtlContext, text = ''): Promise<readonly string[]> {
+  const [, tagged] = meaningsOf(text)
+  return tagged === undefined || await findGivenName(context, text) !== undefined ? [text] : [tagged.name, tagged.tag]
+}
+
 export const rm = command({
   usage: '<NAME> [VERSION]',
   minArguments: 1,
   description:
-    `Removes a name with all of its versions, after a confirmation, or removes one version. If that is the current version, the previous one becomes current.
+    `Removes a name with all of its versions, after a confirmation, or removes one version, which can also be given as NAME@VERSION. If that is the current version, the previous one becomes current.
 
 With --path, it publishes a new version without that file or folder instead. Earlier versions still have it. The flags for the new version, such as --share, require --path.
 
@@ -141,13 +148,14 @@ With --path, it publishes a new version without that file or folder instead. Ear
   ],
   flags: rmFlags,
   run: async (context) => {
-    const { client, args: [given, id], flags, err, signal, program } = context
+    const { client, args, flags, out, err, signal, program } = context
     if (flags.path.length > 0) return await removePaths(context)
     // Such a flag shows that the user meant to remove a path, and not the name.
     const stray = Object.entries(pathFlags).find(([key, { initial }]) =>
       flags[key as keyof typeof pathFlags] !== initial
     )
     if (stray !== undefined) throw new UsageError(`--${dashed(stray[0])} requires --path, so nothing was removed`)
+    const [given, id] = args.length > 1 ? args : await splitVersion(context, args[0])
     const state = await requireName(context, given)
     const { name, versions } = state
     if (id === undefined) return await removeNames(context, [state], flags.yes)
@@ -161,5 +169,6 @@ With --path, it publishes a new version without that file or folder instead. Ear
     else if (version.cid === state.current.cid) {
       err(`Version ${versionId(next, versions)} is current now, and is ${next.shared ? 'shared' : 'private'}.\n`)
     }
+    if (out.encoding === 'text') err(`To undo, run: ${program} pin restore ${version.cid}\n`)
   }
 })

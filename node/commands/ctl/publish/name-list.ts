@@ -1,15 +1,14 @@
 /** `pinswarm name ls` and `name log`. */
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { namesApi, versionJson } from '../../../../src/api/definitions/names.ts'
+import { namesApi } from '../../../../src/api/definitions/names.ts'
 import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
-import { asObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
-import { sameContentId, versionId } from '../../../../src/content/versions/version-ids.ts'
+import { sameContentId } from '../../../../src/content/versions/version-ids.ts'
 import { quoted } from '../../invocation.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command } from '../command.ts'
@@ -17,6 +16,7 @@ import { formatDate, table } from '../format/table.ts'
 import { explainUnsupported, requireName } from '../lookup/requests.ts'
 import { prettyJson } from '../output.ts'
 import { findPath, logPath } from './path-log.ts'
+import { printLog, type VersionRow } from './version-table.ts'
 
 const day = 86_400_000
 
@@ -51,7 +51,7 @@ function roleOf ({ current, conflicts, versions }: NameState, { cid }: NameVersi
   return cid === current.cid ? 'current' : isAmong(conflicts) ? 'conflict' : isAmong(versions) ? 'replaced' : 'removed'
 }
 
-function versionRow (state: NameState, version: NameVersion, all: readonly NameVersion[]): readonly string[] {
+function versionRow (state: NameState, version: NameVersion, all: readonly NameVersion[]): VersionRow {
   const role = roleOf(state, version)
   const same = sameContentId(version, all)
   const notes = [
@@ -59,12 +59,7 @@ function versionRow (state: NameState, version: NameVersion, all: readonly NameV
     ...role === 'current' && version.shared ? ['shared'] : [],
     ...same === undefined ? [] : [`same as ${same}`]
   ]
-  return [
-    versionId(version, all),
-    formatDate(version.time ?? version.number, 'seconds'),
-    formatBytes(version.size),
-    notes.join(', ')
-  ]
+  return { version, size: formatBytes(version.size), note: notes.join(', '), json: { state: role } }
 }
 
 function settingsText (state: NameState): string {
@@ -79,7 +74,7 @@ export const log = command({
   usage: '<NAME>[/path]',
   minArguments: 1,
   description:
-    `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
+    `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION. On a terminal and in JSON, the list also names the server through which each version was published.
 
 With a path, lists only the versions in which that file or folder was added, changed or removed.
 
@@ -97,17 +92,8 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     const { state, path } = await findPath(context, name ?? '') ?? { state: await requireName(context, name), path: '' }
     const { versions } = await context.backup?.withEarlier(state) ?? state
     if (path !== '') return await logPath(context, { ...state, versions }, path, (version) => roleOf(state, version))
-    if (out.encoding === 'json') {
-      for (const version of versions) {
-        await out.text(
-          prettyJson({ ...asObject(versionJson.encode(version), 'version'), state: roleOf(state, version) })
-        )
-      }
-      return
-    }
-    const rows = versions.map((version) => versionRow(state, version, versions))
-    await out.text([...table(['VERSION', 'PUBLISHED', 'SIZE', 'STATE'], rows)].join(''))
-    if (context.backup !== undefined) return
+    await printLog(context, versions.map((version) => versionRow(state, version, versions)), versions, 'STATE')
+    if (out.encoding === 'json' || context.backup !== undefined) return
     err(settingsText(state))
     if (state.conflicts.length > 0) {
       err(

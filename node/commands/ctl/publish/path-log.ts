@@ -1,12 +1,10 @@
 /** `pinswarm name log NAME/PATH`. */
-import { versionJson } from '../../../../src/api/definitions/names.ts'
 import { hasStatus } from '../../../../src/api/errors.ts'
 import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
-import { asObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { replaces } from '../../../../src/content/versions/history.ts'
@@ -16,12 +14,11 @@ import { quoted } from '../../invocation.ts'
 import type { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
 import { peek, sourceOf } from '../content-source.ts'
-import { formatDate, table } from '../format/table.ts'
 import { storedPath, versionPin } from '../lookup/named-pins.ts'
 import { findName } from '../lookup/requests.ts'
 import { withoutPrefix } from '../lookup/resolve.ts'
 import { nameReader } from '../lookup/upload-token.ts'
-import { prettyJson } from '../output.ts'
+import { printLog } from './version-table.ts'
 
 /** The content of one version at the path. It has neither member if the path does not exist there. */
 interface Found {
@@ -119,23 +116,14 @@ export async function logPath (
       }`
     )
   }
-  if (out.encoding === 'json') {
-    for (const { version, change, entry } of changes) {
-      const json = { ...asObject(versionJson.encode(version), 'version'), state: roleOf(version), change }
-      await out.text(
-        prettyJson({ ...json, entry: entry === undefined ? null : { ...entry, size: entry.size ?? null } })
-      )
-    }
-  } else {
-    const rows = changes.map(({ version, change, entry }) => [
-      versionId(version, versions),
-      formatDate(version.time ?? version.number, 'seconds'),
-      entry?.size === undefined ? '-' : formatBytes(Number(entry.size)),
-      roleOf(version) === 'conflict' ? `${change}, conflict` : change
-    ])
-    await out.text([...table(['VERSION', 'PUBLISHED', 'SIZE', 'CHANGE'], rows)].join(''))
-    err(adviceOf(context, state, path, all))
-  }
+  const rows = changes.map(({ version, change, entry }) => ({
+    version,
+    size: entry?.size === undefined ? '-' : formatBytes(Number(entry.size)),
+    note: roleOf(version) === 'conflict' ? `${change}, conflict` : change,
+    json: { state: roleOf(version), change, entry: entry === undefined ? null : { ...entry, size: entry.size ?? null } }
+  }))
+  await printLog(context, rows, versions, 'CHANGE')
+  if (out.encoding === 'text') err(adviceOf(context, state, path, all))
   const errors = all.flatMap(({ error }) => error ?? [])
   if (errors.length > 0) {
     throw new Error(

@@ -273,9 +273,15 @@ it('ends all links to a name, however it is given, also those to a file that it 
     expect(await pinswarm(peer, command, 'trip/cat.txt')).toMatchObject(failure('trip has no file cat.txt\n'))
   }
 
-  await publish(peer, 'site:a.example', ['.env'])
-  expect(await pinswarm(peer, 'share', 'site:a.example')).toMatchObject(failure('pinswarm name set'))
-  await pinswarm(peer, 'name', 'set', 'site:a.example', '--share', '--allow-hidden', '.env')
+  const version = await publish(peer, 'trip', ['bird.txt'])
+  expect((await pinswarm(peer, 'share', '--private', 'trip')).stderr)
+    .toContain(`It opens version ${version.slice(-6)}, and does not show later changes`)
+
+  await publish(peer, 'site:a.example', ['.well-known/.env', '.well-known/.git/config'])
+  const refused = await pinswarm(peer, 'share', 'site:a.example')
+  expect(refused).toMatchObject(failure('hidden files: ".well-known/.env", ".well-known/.git".'))
+  expect(await pinswarm(peer, .../with: pinswarm (.*)/.exec(refused.stderr)?.[1]?.split(' ') ?? []))
+    .toMatchObject({ code: 0 })
   expect(await linkTo('site:a.example')).toBe('https://a.example/')
   expect((await pinswarm(peer, 'unshare', 'https://a.example/')).stdout).toBe('site:a.example is no longer shared\n')
 })
@@ -367,17 +373,21 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   const removal = await run('pin rm --no-status photos').finally(() => Object.assign(process.stdout, { isTTY }))
   expect(removal.stderr).toContain('revokes 1 private link for good')
   expect(await run('pin erase photos/z.txt')).toMatchObject(failure('no removed file'))
+  expect(removal.stderr).toMatch(/\nRemoved photos\.\nTo undo, run: pinswarm pin restore \w+\n$/)
   expect(await run('pin restore photos')).toMatchObject({ code: 0, stderr: expect.stringContaining('not shared') })
 
   const secret = await publish(peer, 'trip', ['.env', 'a'])
   for (const path of ['a', 'b']) await publish(peer, 'trip', [path])
-  await run(`pin rm --no-status ${secret}`)
+  expect((await run(`pin rm --no-status ${secret}`)).stderr).toContain(`Removed ${secret}.`)
   expect(await run('pin erase trip')).toMatchObject(failure(`give "${secret}"`))
   const [undo = ''] = /pin restore --since .*/.exec((await run('pin rm --yes trip')).stderr) ?? []
   expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
   const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
   expect((await run(undo)).stdout).toMatch(twoVersions)
   expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this file used are gone'))
+  const other = await publish(peer, 'other', ['b'])
+  const content = (await new ClusterClient({ url: apiOf(peer) }).names.get('other'))?.current.content
+  expect((await run(`pin erase ${content}`)).stderr).toMatch(new RegExp(`versions have it: ${other}, trip@\\w{6}\\. `))
   await run('name rm --yes trip')
   expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
 })

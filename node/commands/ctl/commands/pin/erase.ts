@@ -3,16 +3,24 @@ import { plural } from '../../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { asList, asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../../src/base/format-list.ts'
+import type { NameVersion } from '../../../../../src/content/versions/names.ts'
 import { command, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { cidsToErase } from '../../lookup/removed-pins.ts'
+import { cidsToErase, versionsKeeping } from '../../lookup/removed-pins.ts'
+import { withTag } from '../../lookup/resolve.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',
   absent: 'not found on any machine',
   incomplete: 'not erased everywhere'
 }
+
+const keptText = (versions: readonly NameVersion[]): string =>
+  `its content was kept, because these versions have it: ${
+    shortList(versions.map((version) => withTag(version)))
+  }. Remove them with "pin rm" if you have not yet, and erase them too`
 
 export const pinErase = command({
   usage: '<NAME|CID>…',
@@ -28,19 +36,23 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
   run: async (context) => {
     const { client, args, err, signal } = context
     if (args.length === 0) throw new UsageError('give a CID. To see the removed files, use "pin restore --list"')
+    const cids = await cidsToErase(context, args)
+    const keeping = await versionsKeeping(context, cids)
     let incomplete = 0
     const format = (result: JsonObject): string => {
       const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
       if (outcome !== 'erased' && outcome !== 'absent') incomplete++
       for (const copy of asList(result['remaining'], 'remaining')) {
-        const [peer, name, message] = ['peer', 'name', 'message'].map((key) =>
+        const [peer, name, reason, message] = ['peer', 'name', 'reason', 'message'].map((key) =>
           asText(asObject(copy, 'remaining')[key], key)
         )
-        err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${message}`)}\n`)
+        const versions = keeping.get(cid) ?? []
+        const text = reason === 'shared' && versions.length > 0 ? keptText(versions) : message
+        err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${text}`)}\n`)
       }
       return `${cid} | ${labels[outcome] ?? outcome}`
     }
-    const results = supported(client.pinErase(await cidsToErase(context, args), { signal }), 'erase files')
+    const results = supported(client.pinErase(cids, { signal }), 'erase files')
     const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
     if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
   }

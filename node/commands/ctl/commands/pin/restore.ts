@@ -2,22 +2,15 @@
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
-import { publishedName } from '../../../../../src/features/sharing/titles.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { cidsToRestore, isRemovedName } from '../../lookup/removed-pins.ts'
-import { withTag } from '../../lookup/resolve.ts'
+import { cidsToRestore, isRemovedName, nameOfPin } from '../../lookup/removed-pins.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
-/** Formats the CID and the name of a pin. A version is shown as `NAME@VERSION`. */
-function formatPin (json: JsonObject): string {
-  const pin = { cid: asText(json['cid'], 'cid'), name: asText(json['name'], 'name') }
-  const name = publishedName(pin)
-  return `${pin.cid} | ${name === undefined ? pin.name : withTag({ ...pin, name })}`
-}
+const formatPin = (pin: JsonObject): string => `${asText(pin['cid'], 'cid')} | ${nameOfPin(pin)}`
 
 const formatRemoved = (pin: JsonObject): string =>
   `${formatPin(pin)} | Removed: ${asText(pin['removed_at'], 'removed_at').slice(0, 19)}Z\n`

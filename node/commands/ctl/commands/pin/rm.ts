@@ -1,6 +1,9 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../../src/api/client/many.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { asText, type JsonObject } from '../../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../../src/base/format-list.ts'
 import { pinReplicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
 import type { PinReplication } from '../../../../../src/features/repair/reconciler/report.ts'
 import { isPinswarm } from '../../../cli/command.ts'
@@ -15,7 +18,7 @@ import {
   processItems,
   readList
 } from '../../lists/lists.ts'
-import { warnOfLinks } from '../../lookup/removed-pins.ts'
+import { nameOfPin, warnOfLinks } from '../../lookup/removed-pins.ts'
 import { namesNote, resolvePins } from '../../lookup/resolve.ts'
 import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
@@ -39,9 +42,27 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
   }, context)
 }
 
+/** Removes pins. `pinswarm` then names the removed ones and says how to undo that, even if others have failed. */
+async function removePins (context: CommandContext<typeof waitFlags>, targets: readonly string[]): Promise<void> {
+  const { client, flags, out, err, program, signal } = context
+  const titles = new Map<string, string>()
+  const unpin = async (target: string): Promise<JsonObject> => {
+    const pin = await client.unpin(target, { signal })
+    const cid = asText(pin['cid'], 'cid')
+    titles.set(cid, nameOfPin(pin) || cid)
+    return pin
+  }
+  await warnOfLinks(context, targets)
+  await printChanges(targets, 'unpinned', unpin, context, flags).finally(() => {
+    if (titles.size === 0 || !isPinswarm(program) || out.encoding === 'json') return
+    err(`Removed ${printable(shortList(titles.values()))}.\n`)
+    err(`To undo, run: ${program} pin restore ${printable([...titles.keys()].join(' '))}\n`)
+  })
+}
+
 /** Removes the published names and the pins that the arguments select. */
 async function removeArguments (context: CommandContext<typeof waitFlags>, isConfirmed: boolean): Promise<void> {
-  const { client, args, flags, signal } = context
+  const { args, flags } = context
   if (args.length === 0 && isPinswarm(context.program)) {
     throw new UsageError('give the names or CIDs to remove, as in: rm photos')
   }
@@ -51,10 +72,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
   if (names.length > 0) await (await import('../../lookup/remove.ts')).removeNames(context, names, isConfirmed)
   const removed = new Set(versions.map((cid) => parseTarget(cid)))
   const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
-  if (targets.length > 0) {
-    await warnOfLinks(context, targets)
-    await printChanges(targets, 'unpinned', async (target) => await client.unpin(target, { signal }), context, flags)
-  }
+  if (targets.length > 0) await removePins(context, targets)
   for (const cid of flags.wait ? versions : []) {
     await waitUntil(context, cid, 'unpinned', flags.waitLimit, flags.waitTimeout)
   }

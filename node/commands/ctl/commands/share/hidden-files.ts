@@ -1,13 +1,45 @@
-/** Completes the server's refusal to share a name that has hidden files. */
+/** Explains the server's refusal to share a name that has hidden files. */
+import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../../src/base/component.ts'
 import { errorCodeOf } from '../../../../../src/base/error-codes.ts'
+import { shortList } from '../../../../../src/base/format-list.ts'
+import { settingsOf } from '../../../../../src/content/versions/history.ts'
 import { quoted } from '../../../invocation.ts'
+import type { CtlContext } from '../../command.ts'
+import { sourceOf } from '../../content-source.ts'
+import { findName } from '../../lookup/requests.ts'
+
+/** Finds the topmost folder that has hidden entries which the name does not allow. */
+async function findHidden (context: CtlContext, name: string, content: string) {
+  const { hidden: allowed } = settingsOf(await findName(context, name))
+  const folders = [{ prefix: '', source: `/ipfs/${content}` }]
+  for (const { prefix, source } of folders) {
+    const node = await sourceOf(context).node(source, { signal: context.signal })
+    const entries = node.kind === 'directory' ? await toArray(node.entries) : []
+    const names = entries.map((entry) => entry.name).filter((each) => each.startsWith('.') && !allowed.includes(each))
+    if (names.length > 0) return { prefix, names }
+    for (const entry of entries) {
+      if (entry.type === 'directory') folders.push({ prefix: `${prefix}${entry.name}/`, source: entry.cid })
+    }
+  }
+  return undefined
+}
 
 /**
- * Returns the refusal with a command that accepts `--allow-hidden`, for the commands that lack that option. Returns
- * undefined for any other error.
+ * Returns the refusal with a command that allows the hidden files, for the commands that lack `--allow-hidden`. Returns
+ * undefined for any other error. `content` is the CID of the refused folder, optionally followed by a path.
  */
-export const hiddenFileAdvice = (error: unknown, program: string, name: string): string | undefined =>
-  errorCodeOf(error) === 'hidden_file'
-    ? `${errorText(error)} with: ${program} name set ${quoted(name)} --share`
-    : undefined
+export async function hiddenFileAdvice (
+  context: CtlContext,
+  error: unknown,
+  name: string,
+  content: string
+): Promise<string | undefined> {
+  if (errorCodeOf(error) !== 'hidden_file') return undefined
+  const share = `${context.program} name set ${quoted(name)} --share`
+  const found = await findHidden(context, name, content).catch(() => undefined)
+  if (found === undefined) return `${errorText(error)} with: ${share}`
+  const paths = shortList(found.names.map((each) => JSON.stringify(found.prefix + each)))
+  const flags = found.names.map((each) => `--allow-hidden ${quoted(each)}`).join(' ')
+  return `a shared version must not contain hidden files: ${paths}. Remove them, or make them public too with: ${share} ${flags}`
+}

@@ -20,6 +20,7 @@ import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import type { Infer } from '../../../../../src/base/encoding/json-codec.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { versionPrefix } from '../../../../../src/content/versions/syntax.ts'
+import { versionId } from '../../../../../src/content/versions/version-ids.ts'
 import {
   contains,
   innerPath,
@@ -112,10 +113,10 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
 }
 
 /** Makes a pin public, and returns the CID of its content. */
-async function markShared ({ client, program, signal }: CtlContext, pin: Shareable): Promise<string> {
-  const name = publishedName(pin)
-  return await makePublic(client, pin, { signal }).catch((cause: unknown) => {
-    const advice = name === undefined ? undefined : hiddenFileAdvice(cause, program, name)
+async function markShared (context: CtlContext, pin: Shareable): Promise<string> {
+  const [{ client, signal }, name] = [context, publishedName(pin)]
+  return await makePublic(client, pin, { signal }).catch(async (cause: unknown) => {
+    const advice = name === undefined ? undefined : await hiddenFileAdvice(context, cause, name, `${pin.cid}/content`)
     throw advice === undefined ? cause : new SharingRefusedError(advice, { cause })
   })
 }
@@ -146,6 +147,11 @@ async function sharePrivately (
   const expiry = link.expiresAt === undefined ? 'does not expire' : `expires on ${formatDate(link.expiresAt)}`
   return [
     `This private link ${expiry}, and cannot be shown again.`,
+    ...publishedName(link) === undefined ? [] : [
+      `It opens version ${
+        versionId(link)
+      }, and does not show later changes. That version is kept while the link is valid.`
+    ],
     `To revoke it, run: ${program} unshare --link ${link.id}`,
     ...privateLinkNotes(info, link)
   ]
@@ -159,7 +165,7 @@ export const share = command({
 to, through the gateway of any machine. Without arguments, lists the public links.
 
 With --private, creates a secret link instead, which can expire and be revoked. A path inside a folder always gets a
-private link, which opens nothing else in that folder.
+private link, which opens nothing else in that folder. A private link to a published name opens one fixed version.
 
 Links need a gateway. If there is none, the command offers to turn it on, which needs admin rights. On the public IPFS
 network, other nodes find a public file by its CID if a machine that holds it has ipfs_connector.helia.announce enabled.

@@ -25,6 +25,32 @@ it('lists, rolls back, changes and removes versions', async () => {
   expect((await state())?.versions.map(({ content }) => content)).toEqual(Array(3).fill(one.version.content))
 })
 
+it('removes one version given as NAME@VERSION, and prints how to undo it', async () => {
+  const { run, succeed, write, folder, state } = await publisher()
+  await write({ a: 'a' })
+  await succeed('publish', folder, '--site', 'a.example')
+  const version = `site:a.example@${(await state('site:a.example'))?.current.cid.slice(-6)}`
+  expect(await run('name', 'log', version)).toMatchObject(failure('without any @VERSION'))
+  for (const command of [['name', 'rm'], ['rm']]) {
+    const { stderr } = await run(...command, version)
+    expect(await state('site:a.example')).toBeUndefined()
+    await succeed(.../To undo, run: pinswarm (.*)/.exec(stderr)?.[1]?.split(' ') ?? [])
+    expect(await succeed('cat', `${version}/a`)).toBe('a')
+  }
+})
+
+it('names the machine that published a version, on a terminal and in JSON', async () => {
+  const { succeed, publish, peer } = await publisher()
+  await publish({ a: 'one' })
+  const { peerName } = await peer.id()
+  expect(JSON.parse(await succeed('--enc', 'json', 'name', 'log', 'docs'))).toMatchObject({ authorName: peerName })
+  expect(await succeed('name', 'log', 'docs')).toMatch(/^VERSION +PUBLISHED +SIZE +STATE\n/)
+  const { isTTY } = process.stdout
+  process.stdout.isTTY = true
+  const shown = await succeed('name', 'log', 'docs/a').finally(() => Object.assign(process.stdout, { isTTY }))
+  expect(shown).toMatch(new RegExp(` MACHINE +CHANGE\n.* 3 B +${peerName} +added\n$`))
+})
+
 it('shows conflicts, and reports when a publish replaces them', async () => {
   const { run, succeed, publish, publishConflict, state } = await publisher()
   const id = await publishConflict()
