@@ -54,8 +54,9 @@ const httpApiSchema = (port: number) =>
     /** Additional response headers, as a list of values for each header name. */
     headers: field(headersMap, {}, { secret: true, check: checkHeaderNames }),
     /**
-     * The origins of the [web pages](../security.md#web-pages) that may call the API. `*` alone matches every origin,
-     * and an entry may contain one `*` as a wildcard. An empty list allows no cross-origin requests.
+     * The origins of the [web pages](../security.md#web-pages) that may call the API. An entry may contain one `*` as
+     * a wildcard. `*` alone usually [does not admit every page](../reference/permissions.md#origins-and-hosts). An
+     * empty list allows no cross-origin requests.
      */
     corsAllowedOrigins: field(textList, ['*'], { whenMissing: [] }),
     /**
