@@ -42,8 +42,11 @@ function State ({ machine, draining, criteria }: Props & { readonly machine: Mac
   return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>
 }
 
-function Storage ({ machine: { name, isTab, state, lastSeen, space } }: { readonly machine: Machine }): JSX.Element {
+function Storage (
+  { machine: { name, isTab, isMember, state, lastSeen, space } }: { readonly machine: Machine }
+): JSX.Element {
   if (isTab) return <p class="muted">A browser tab can close at any time, so its copies are extra.</p>
+  if (!isMember) return <p class="muted">No longer in the cluster</p>
   if (state === 'offline' || state === 'awaited') {
     return (
       <p class="muted">{lastSeen === undefined ? 'Never seen by this machine' : `Last seen ${moment(lastSeen)}`}</p>

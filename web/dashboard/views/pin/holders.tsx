@@ -82,7 +82,7 @@ function Status (row: Row): JSX.Element {
           {row.isPinging
             ? 'does not respond'
             : lastSeen === undefined
-            ? 'never seen from here'
+            ? 'offline'
             : `last seen ${formatAge(lastSeen)} ago`}
         </p>
       </div>
