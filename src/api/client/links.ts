@@ -1,12 +1,14 @@
 /** The interface through which applications manage private links. */
 import type { AbortOptions } from '../../base/component.ts'
+import { parseDuration } from '../../base/encoding/go/duration.ts'
+import type { Identifier } from '../../model/pin/pin.ts'
 import { linksApi } from '../definitions/links.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
 
 export interface PrivateLinkRequest {
   /** The CID of a pin, or the `cid` of a version. */
-  readonly cid: string
+  readonly cid: Identifier
   /**
    * The path of a file or folder inside the pin. If `cid` is a version of a name, the path begins with `content/`.
    * @default all of the content
@@ -14,8 +16,8 @@ export interface PrivateLinkRequest {
   readonly path?: string | undefined
   /** A note that visitors do not see. @default none */
   readonly label?: string | undefined
-  /** The lifetime in seconds. @default unlimited */
-  readonly expiresIn?: number | undefined
+  /** The lifetime, such as `12h` or `7d`. A number is in seconds. @default unlimited */
+  readonly expiresIn?: string | number | undefined
 }
 
 /** A private link without its secret. Times are in Unix ms. */
@@ -53,7 +55,11 @@ export interface PrivateLinkClient {
 }
 
 export const linkClient = (client: JsonClient): PrivateLinkClient => ({
-  create: async (body, options) => await clientOf(linksApi, client, options).linkCreate({ body }),
+  create: async ({ cid, expiresIn, ...rest }, options) => {
+    const seconds = typeof expiresIn === 'string' ? Math.floor(parseDuration(expiresIn) / 1000) : expiresIn
+    const body = { ...rest, cid: cid.toString(), expiresIn: seconds }
+    return await clientOf(linksApi, client, options).linkCreate({ body })
+  },
   list: (options) => clientOf(linksApi, client, options).links(),
   revoke: async (id, options) => await clientOf(linksApi, client, options).linkRevoke({ id })
 })

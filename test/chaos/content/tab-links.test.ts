@@ -89,6 +89,16 @@ it('creates, lists and revokes links, which outlive the revocation of the tab', 
   })
 })
 
+it('takes a CID object, and a lifetime as text or in seconds', async () => {
+  await withTab({}, async ({ run, client: { links } }) => {
+    for (const expiresIn of ['1h', 3600]) {
+      const { createdAt, expiresAt = 0 } = await run(links.create({ cid: file.root, expiresIn }))
+      expect(Math.round((expiresAt - createdAt) / minute)).toBe(60)
+    }
+    await expect(links.create({ cid, expiresIn: 'soon' })).rejects.toThrow('invalid duration')
+  })
+})
+
 it('shares and unshares files and names, and reads its own changes at once', async () => {
   await withTab({}, async ({ run, servers, client }) => {
     expect(await run(client.share(cid))).toEqual({ url: `${gateway}/ipfs/${cid}` })
