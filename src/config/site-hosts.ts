@@ -8,7 +8,7 @@ export function warnAboutSiteHosts ({ gateway, consensus }: Config, findings: Fi
   const warn = (text: string): void => findings.warn('gateway.site_hosts', text)
   if (consensus.raft === undefined && consensus.crdt.trustedPeers === '*') {
     warn(
-      ' lets every machine that knows the cluster secret replace these websites, because consensus.crdt.trusted_peers is "*". List only your servers there'
+      ' lets every member replace these websites, because consensus.crdt.trusted_peers is "*". To prevent that, close the cluster and make members readers. Or list only your servers in trusted_peers, which also keeps browser tabs from adding files'
     )
   }
   for (const host of gateway.siteHosts) {
