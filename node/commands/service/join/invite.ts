@@ -45,6 +45,8 @@ const file = 'invitation.txt'
 const fromFileInPowerShell = `In PowerShell, which has no \`<\`: Get-Content ${file} | pinswarm.cmd join -`
 const inviteError = (reason: string): CommandError => new CommandError('creating the invitation', reason)
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
+const secretNote =
+  'This invitation contains the cluster secret. Share it like a password.\nIt never expires. For an invitation that works only once, pass --uses 1.'
 const followerHint =
   'The new machine will be a follower, which stores files but cannot change them. To let it\nchange files or audit, use --role member, and add its ID to consensus.crdt.trusted_peers.'
 
@@ -114,7 +116,7 @@ function forPeers (
       ]
       : [],
     withSecret
-      ? 'This invitation contains the cluster secret. Share it like a password.'
+      ? secretNote
       : 'Send the cluster secret separately. `join` prompts for it; in the commands below, it replaces SECRET.',
     '',
     'On another machine with pinswarm installed (start it afterwards):',
@@ -254,7 +256,7 @@ function commandSummary (
   }
   return [
     issued !== undefined ? termsText(issued) : withSecret
-      ? 'This invitation contains the cluster secret. Share it like a password.'
+      ? secretNote
       : 'This invitation has no cluster secret. Send the secret separately.',
     '',
     'On another machine:',
