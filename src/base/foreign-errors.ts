@@ -46,6 +46,12 @@ export const codeOfStatus = (
 export const lacksMoves = (text: string): boolean =>
   /^(?:upload: must be one of folder, file, edit|move: unknown field\. Use kind, path, remove)$/.test(text)
 
+/** Returns true for the messages of Node.js that say that nothing listens on a port or a Unix socket. */
+export const lacksListener = (text: string): boolean => /connect (?:ECONNREFUSED|ENOENT)/.test(text)
+
+/** Names a command's flag instead of the query parameter in the REST API's message for a search that has timed out. */
+export const withSearchFlag = (text: string): string => text.replace(/the timeout parameter$/, '--search-timeout')
+
 /** Reads the numbers in Go's message for `not_enough_peers`. */
 export function peerCountsIn (text: string): { readonly needed: number, readonly available: number } | undefined {
   const [, needed, available] = /least: (\d+)\..*candidates: (\d+)\./s.exec(text.slice(0, maxLength)) ?? []

@@ -72,7 +72,7 @@ const ofWholeProject = ['node/project/{changed,config-used,error-text,import-cyc
 const withProcesses = [
   'node/{features/repair/drain,features/sharing/first-sync,features/sharing/sharing,readiness,stop}',
   'node/apis/nftstorage-client',
-  'node/commands/{completion,follow,golden,old-node,pinswarm,streams,usage}',
+  'node/commands/{completion,follow,golden,old-node,pinswarm,remedies,streams,usage}',
   'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
   'node/commands/service/{daemon,join,tokens}',
   'node/folder/{lock,no-hard-links,owner}',

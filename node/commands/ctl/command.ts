@@ -25,6 +25,8 @@ export interface CtlContext {
   readonly err: (text: string) => void
   /** The program name, for use in suggested commands. */
   readonly program: string
+  /** The program name with the options that select the same machine again. It never contains credentials. */
+  readonly sameMachine: string
   readonly environment: Environment
   /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
   readonly local?: LocalApi | undefined

@@ -42,6 +42,9 @@ function asMultiaddr (text: string): string {
   }`
 }
 
+export const multiaddrsOf = (list: string): readonly string[] =>
+  list.split(',').map((text) => text.trim()).filter((text) => text !== '').map(asMultiaddr)
+
 /** Resolves a host name to all its IP addresses, so that unreachable ones can be skipped. */
 async function addressesOf (name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
   const { lookup } = await import('node:dns/promises')
@@ -144,7 +147,7 @@ export async function parseHosts (
   libp2p?: Libp2pOptions,
   environment: Environment = {}
 ): Promise<readonly Endpoint[]> {
-  const hosts = list.split(',').map((text) => text.trim()).filter((text) => text !== '').map(asMultiaddr)
+  const hosts = multiaddrsOf(list)
   if (hosts.length === 0) throw invalid(list, 'must begin with /')
   const direct = (await Promise.all(hosts.map(async (host) => await endpointsAt(host, isSecure(host, https), libp2p))))
     .flat()

@@ -101,6 +101,26 @@ async function clientOf (
   })
 }
 
+/** Returns the start of a suggested command that must reach the same machine as this one. */
+async function sameMachineOf (
+  program: string,
+  flags: Globals,
+  hasHost: boolean,
+  folder: string | undefined
+): Promise<string> {
+  const [{ multiaddrsOf }, { quoted }] = await Promise.all([import('./endpoints.ts'), import('../../system/shell.ts')])
+  // `ipfs-cluster-ctl` has no `-c`, so it can select a folder only as a command of `pinswarm`.
+  if (!hasHost) return folder ? `pinswarm -c ${quoted(folder)}${isPinswarm(program) ? '' : ' ctl'}` : program
+  return [
+    program,
+    // A URL may contain a password or a token, but its multiaddr does not.
+    `--host ${quoted(multiaddrsOf(flags.host).join(','))}`,
+    ...flags.https ? ['--https'] : [],
+    ...flags.noCheckCertificate ? ['--no-check-certificate'] : [],
+    ...flags.forceHttp ? ['--force-http'] : []
+  ].join(' ')
+}
+
 function encodingOf (flags: Globals): Encoding {
   if (flags.encoding === '' || flags.encoding === 'text') return 'text'
   if (flags.encoding === 'json') return 'json'
@@ -127,6 +147,7 @@ async function runCommand (
       : await caller.findApi?.(globals)
     // Other commands do not send the admin token, because pins that are created with a token record its owner.
     const needsAdmin = command.needsAdmin?.(own) ?? (words[0] === 'settings' || words[0] === 'share')
+    const folder = local && (String(globals['config']) || streams.environment['IPFS_CLUSTER_PATH'])
     return await run({
       client: await clientOf(flags, streams, local, needsAdmin, (close) => {
         closing.push(close)
@@ -139,12 +160,14 @@ async function runCommand (
       signal: controller.signal,
       err: streams.err,
       program: caller.name,
+      sameMachine: await sameMachineOf(caller.name, flags, givenGlobals.has('host'), folder),
       environment: streams.environment,
       local,
       configFolder: givenGlobals.has('host') ? undefined : globals['config'] as string | undefined ?? ''
     })
   } catch (error) {
-    if (!controller.signal.aborted) return await reportError(error, { program: caller.name, words, encoding }, streams)
+    const failed = { program: caller.name, words, encoding, hasSearchTimeout: 'searchTimeout' in own }
+    if (!controller.signal.aborted) return await reportError(error, failed, streams)
     streams.err('cancelled\n')
     return exitCodes.cancelled
   } finally {

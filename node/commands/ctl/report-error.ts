@@ -5,6 +5,7 @@ import { errorText } from '../../../src/base/component.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Candidates } from '../../../src/base/errors.ts'
+import { withSearchFlag } from '../../../src/base/foreign-errors.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
 import { StepError, UsageError } from '../cli/flags.ts'
@@ -36,6 +37,7 @@ interface FailedCommand {
   readonly program: string
   readonly words: readonly string[]
   readonly encoding: Encoding
+  readonly hasSearchTimeout: boolean
 }
 
 const named = (error: unknown, name: string): boolean => error instanceof Error && error.name === name
@@ -66,18 +68,25 @@ const formatPeerErrors = ({ status }: WaitFailedError): string =>
     return text === '' ? [] : `    > ${printable(name).padEnd(20)} : ${printable(text)}\n`
   }).slice(0, 5).join('')
 
+const tooFewMachines = `Too few machines can store the requested copies. Request fewer with --copies,
+start the machines that are offline, or add one with \`pinswarm invite\`.
+`
+
 async function reportApiError (
-  { code, message, candidates, cause }: ApiError,
-  { program, words, encoding }: FailedCommand,
+  { code, errorCode, message, candidates, cause }: ApiError,
+  { program, words, encoding, hasSearchTimeout }: FailedCommand,
   streams: ErrorStreams
 ): Promise<number> {
   // Code 0 means a failed connection only if the error has a cause. Without a cause, it means an invalid response.
   const isUnreachable = code === 0 && cause !== undefined
+  const shown = printable(hasSearchTimeout ? withSearchFlag(message) : message)
+  // The list of candidates already shows what the logs would say.
+  const brief = candidates === undefined ? shown : shown.replace(' See logs for more info.', '')
   const text = isPinswarm(program)
-    ? `${printable(errorLine(program, message))}\n${formatCandidates('Machines', candidates)}${
-      isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''
-    }`
-    : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates('Peers', candidates)}`
+    ? `${errorLine(program, brief)}\n${formatCandidates('Machines', candidates)}${
+      errorCode === 'not_enough_peers' ? tooFewMachines : ''
+    }${isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''}`
+    : `An error occurred:\n  Code: ${code}\n  Message: ${shown}\n${formatCandidates('Peers', candidates)}`
   const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))
   // Write to stderr first, because the process exits if stdout is closed.
   if (!usesStdout || streams.outIsErr !== true) streams.err(text)

@@ -16,7 +16,6 @@ import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
 import type { NodePeer } from '../../node-peer.ts'
 import { wrapLine } from '../cli/wrap.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
-import { invocation } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { commandFor } from './folder-command.ts'
@@ -134,7 +133,7 @@ export async function start (
   if (isNew || flags.randomports) await takeFreePorts(context)
   const { runPeer } = await import('./run-peer.ts')
   await runPeer(context, {
-    command: invocation.start,
+    command: commandFor(context),
     bootstrap,
     trust: !flags.noTrust,
     onReady: async (peer) => {

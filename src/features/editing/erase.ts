@@ -31,7 +31,7 @@ const messages: Readonly<Record<RemainingCopy['reason'], string>> = {
   untrusted: 'it does not trust the contacted machine. Erase the CID through a machine that it trusts',
   pinned: 'its pinset still has the CID. Check "health sync" there, and erase the CID again',
   shared:
-    'the blocks that only this file used are gone. Those that it shares with another file, removed file or upload remain. Remove and erase that one only if it also has the unwanted content',
+    'another file, version, removed file or upload uses some or all of its blocks, which remain. Remove and erase that one only if it also has the unwanted content',
   error: 'the request failed. Erase the CID again'
 }
 

@@ -54,7 +54,7 @@ export async function removeNames (
   names: readonly NameState[],
   isConfirmed: boolean
 ): Promise<void> {
-  const { client, err, program, signal } = context
+  const { client, err, signal } = context
   const counts = new Map(names.map(({ name, versions }) => [name, versions.length]))
   const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
   await warnOfLinks(context, names.flatMap(({ versions }) => versions.map(({ cid }) => cid)))
@@ -70,6 +70,6 @@ export async function removeNames (
   for (const name of counts.keys()) {
     const removed = await nameCalls(client).remove(name, { signal }).catch(explainUnsupported)
     await printVersions(context, removed, `Removed ${name} with ${plural(removed.length, 'version')}.`)
-    err(`To undo, run: ${program} pin restore ${await undoArguments(context, name, removed)}\n`)
+    err(`To undo, run: ${context.sameMachine} pin restore ${await undoArguments(context, name, removed)}\n`)
   }
 }

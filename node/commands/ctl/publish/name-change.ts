@@ -169,6 +169,6 @@ With --path, it publishes a new version without that file or folder instead. Ear
     else if (version.cid === state.current.cid) {
       err(`Version ${versionId(next, versions)} is current now, and is ${next.shared ? 'shared' : 'private'}.\n`)
     }
-    if (out.encoding === 'text') err(`To undo, run: ${program} pin restore ${version.cid}\n`)
+    if (out.encoding === 'text') err(`To undo, run: ${context.sameMachine} pin restore ${version.cid}\n`)
   }
 })

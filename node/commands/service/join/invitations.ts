@@ -15,8 +15,7 @@ import { defaultColumns, wrap } from '../../cli/wrap.ts'
 import { formatDate, table, wrapped } from '../../ctl/format/table.ts'
 import { confirm } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
-import { doing } from '../context.ts'
-import { runningClient } from './running-peer.ts'
+import { askingPeer, runningClient } from './running-peer.ts'
 
 const apiOf = async (context: ServiceContext, config: Config): Promise<ClientOf<typeof invitationsApi>> =>
   clientOf(invitationsApi, (await runningClient(context, config, 'invite')).json)
@@ -26,7 +25,8 @@ export async function createInvitation (
   config: Config,
   body: InvitationRequest
 ): Promise<CreatedInvitation> {
-  const created = await doing(
+  const created = await askingPeer(
+    context,
     'creating the invitation',
     async () => await (await apiOf(context, config)).invitationCreate({ body })
   )
@@ -48,7 +48,7 @@ export async function createInvitation (
 export async function offerToRestrict (context: ServiceContext, config: Config): Promise<void> {
   const { stdin, outIsTerminal, err } = context
   if (outIsTerminal !== true || !('isTTY' in stdin && stdin.isTTY === true)) return
-  await doing('restricting the cluster', async () => {
+  await askingPeer(context, 'restricting the cluster', async () => {
     const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
     const { mode, isManager } = await calls.memberList()
     if (mode !== 'open' || !isManager) return
@@ -62,7 +62,11 @@ export async function offerToRestrict (context: ServiceContext, config: Config):
 }
 
 export async function listInvitations (context: ServiceContext, config: Config): Promise<void> {
-  const all = await doing('listing the invitations', async () => await (await apiOf(context, config)).invitations())
+  const all = await askingPeer(
+    context,
+    'listing the invitations',
+    async () => await (await apiOf(context, config)).invitations()
+  )
   if (all.length === 0) return context.err('This machine has no invitations.\n')
   const rows = all.map(({ id, role, uses, joined, expiresAt }) => [
     id,
@@ -74,7 +78,11 @@ export async function listInvitations (context: ServiceContext, config: Config):
 }
 
 export async function cancelInvitation (context: ServiceContext, config: Config, id: string): Promise<void> {
-  await doing('cancelling the invitation', async () => await (await apiOf(context, config)).invitationCancel({ id }))
+  await askingPeer(
+    context,
+    'cancelling the invitation',
+    async () => await (await apiOf(context, config)).invitationCancel({ id })
+  )
   context.out(`Cancelled invitation ${id}. Machines that have joined keep their access.\n`)
 }
 

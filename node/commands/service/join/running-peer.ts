@@ -5,7 +5,10 @@ import type { ClusterClient } from '../../../../src/api/client.ts'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type { CreatedInvitation } from '../../../../src/api/definitions/invitations.ts'
 import { joinPageApi } from '../../../../src/api/definitions/join-page.ts'
+import { hasStatus } from '../../../../src/api/errors.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { lacksListener } from '../../../../src/base/foreign-errors.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/network/join/join-page.ts'
@@ -14,6 +17,7 @@ import { localApi } from '../../../apis/local-api.ts'
 import { readLocalToken } from '../../../folder/local-tokens.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'
+import { commandFor } from '../folder-command.ts'
 
 /** Timeouts in ms. A change gets more time than a query, because it writes files and may generate a certificate. */
 const queryTimeout = 2000
@@ -42,6 +46,18 @@ async function localClient (
   })
 }
 
+const notRunning = (context: ServiceContext): Error =>
+  new Error(`this server is not running, or has no REST API. Start it first, with \`${commandFor(context)}\``)
+
+/** Like `doing`, but explains a refused connection, because a crashed peer leaves its API address in the folder. */
+export const askingPeer = async <T>(context: ServiceContext, what: string, step: () => Promise<T>): Promise<T> =>
+  await doing(what, async () =>
+    await step().catch((error: unknown) => {
+      throw hasStatus(error, 0) && lacksListener(errorText(error))
+        ? notRunning(context)
+        : error
+    }))
+
 /** Returns an API client that authenticates with the folder's token for `scope`. Throws if the peer is not running. */
 export async function runningClient (
   context: ServiceContext,
@@ -49,7 +65,7 @@ export async function runningClient (
   scope: 'invite' | 'admin'
 ): Promise<ClusterClient> {
   const client = await localClient(context, config, changeTimeout, await readLocalToken(context.folder, scope))
-  if (client === undefined) throw new Error('this server is not running, or has no REST API. Start it first')
+  if (client === undefined) throw notRunning(context)
   return client
 }
 
@@ -92,7 +108,7 @@ export async function queryPeers (context: ServiceContext, config: Config): Prom
 
 /** Enables the join page of the running peer. Throws CommandError unless another device can then open it. */
 export async function enableJoinPage (context: ServiceContext, config: Config): Promise<JoinPageState> {
-  return await doing('enabling the join page', async () => {
+  return await askingPeer(context, 'enabling the join page', async () => {
     const state = await clientOf(joinPageApi, (await runningClient(context, config, 'admin')).json).joinPageEnable()
     if (state.problem !== undefined) throw new Error(state.problem)
     return state

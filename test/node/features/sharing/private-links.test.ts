@@ -373,7 +373,7 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   const removal = await run('pin rm --no-status photos').finally(() => Object.assign(process.stdout, { isTTY }))
   expect(removal.stderr).toContain('revokes 1 private link for good')
   expect(await run('pin erase photos/z.txt')).toMatchObject(failure('no removed file'))
-  expect(removal.stderr).toMatch(/\nRemoved photos\.\nTo undo, run: pinswarm pin restore \w+\n$/)
+  expect(removal.stderr).toMatch(/\nRemoved photos\.\nTo undo, run: pinswarm --host \S+ pin restore \w+\n$/)
   expect(await run('pin restore photos')).toMatchObject({ code: 0, stderr: expect.stringContaining('not shared') })
 
   const secret = await publish(peer, 'trip', ['.env', 'a'])
@@ -384,7 +384,7 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
   const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
   expect((await run(undo)).stdout).toMatch(twoVersions)
-  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this file used are gone'))
+  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('some or all of its blocks, which remain'))
   const other = await publish(peer, 'other', ['b'])
   const content = (await new ClusterClient({ url: apiOf(peer) }).names.get('other'))?.current.content
   expect((await run(`pin erase ${content}`)).stderr).toMatch(new RegExp(`versions have it: ${other}, trip@\\w{6}\\. `))

@@ -56,7 +56,7 @@ async function removePins (context: CommandContext<typeof waitFlags>, targets: r
   await printChanges(targets, 'unpinned', unpin, context, flags).finally(() => {
     if (titles.size === 0 || !isPinswarm(program) || out.encoding === 'json') return
     err(`Removed ${printable(shortList(titles.values()))}.\n`)
-    err(`To undo, run: ${program} pin restore ${printable([...titles.keys()].join(' '))}\n`)
+    err(`To undo, run: ${context.sameMachine} pin restore ${printable([...titles.keys()].join(' '))}\n`)
   })
 }
 
