@@ -52,8 +52,8 @@ export async function createServerPeer (
   // `clusterUsed`, `recorder`, `isWriter` and `isOutside` refer to `peer`, which is declared below. This is safe,
   // because they read it only after the peer has started.
   const clusterUsed = async (abort: AbortOptions): Promise<number> => {
-    const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
-    return Number(repoSize - reclaimable)
+    const servers = [...(await peer.peerStorage(abort)).values()]
+    return servers.reduce((sum, { repoSize, reclaimable = 0n }) => sum + Number(repoSize - reclaimable), 0)
   }
   const log = logger.forComponent('service')
   const recorder = new Recorder({ cluster: () => peer, store, clock: systemClock, log, clusterUsed })

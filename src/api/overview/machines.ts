@@ -66,6 +66,13 @@ export function totalSpaceText (machines: readonly Machine[]): string {
   return `The online machines store ${formatBytes(stored)}, and have ${formatBytes(free)} free.`
 }
 
+/** Returns the bytes that the running servers use, or undefined if one of them has not reported its storage. */
+export function usedSpaceOf (machines: readonly Machine[]): number | undefined {
+  const running = machines.filter(({ isTab, state }) => !isTab && (state === 'online' || state === 'unresponsive'))
+  const used = running.flatMap(({ space }) => space?.use?.used ?? [])
+  return used.length === 0 || used.length < running.length ? undefined : used.reduce((sum, bytes) => sum + bytes)
+}
+
 const needsAttention = (machine: Machine): boolean =>
   machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)
 

@@ -28,7 +28,7 @@ export interface RecorderComponents {
   readonly store: Store
   readonly clock: Clock
   readonly log: Logger
-  /** Returns the bytes that all peers store. If omitted, or if the cluster is large, only this peer is measured. */
+  /** Returns the bytes that all servers store. If omitted, or in a large cluster, only this peer is measured. */
   readonly clusterUsed?: ((options: AbortOptions) => Promise<number>) | undefined
 }
 

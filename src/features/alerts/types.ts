@@ -86,7 +86,7 @@ export const storageDayJson = object({
   used: integer.about('in bytes, without the bin and garbage'),
   capacity: integer.about('the storage limit in bytes, or less if the disk is smaller'),
   pins: integer,
-  cluster_used: optional(integer).about("the day's highest total of all peers that responded, in bytes")
+  cluster_used: optional(integer).about("the day's highest total of all servers that responded, in bytes")
 })
 export type StorageDay = Infer<typeof storageDayJson>
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
 import { activitiesOf, repairStarts } from '../../../src/api/overview/activities.ts'
 import { headlineOf, type Knowledge } from '../../../src/api/overview/headline.ts'
-import { machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
+import { machinesOf, type Space, spaceOf, usedSpaceOf } from '../../../src/api/overview/machines.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
 import { isFull } from '../../../src/features/alerts/machines.ts'
 import type { FileState, Inventory, InventoryPeer } from '../../../src/features/repair/inventory/report.ts'
@@ -131,6 +131,16 @@ describe('the headline', () => {
 })
 
 describe('machines', () => {
+  it('sums the used space of the running servers, once all of them have reported it', () => {
+    const space = spaceOf({ repoSize: 5n, storageMax: 100n })
+    const members = [member('a'), member('b'), member('dead', { state: 'silent' }), member('tab', { isTab: true })]
+    const usedBy = (...ids: string[]) =>
+      usedSpaceOf(
+        machinesOf({ self: 'a', members, inventory: undefined, spaces: new Map(ids.map((id) => [id, space])) })
+      )
+    expect([usedBy('a', 'b', 'dead', 'tab', 'removed'), usedBy('a'), usedBy()]).toEqual([10, undefined, undefined])
+  })
+
   const machineWith = (space: Space, state: Member['state'] = 'present') =>
     machinesOf({ self: '', members: [member('a', { state })], inventory: undefined, spaces: new Map([['a', space]]) })
 

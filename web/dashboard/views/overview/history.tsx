@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../../src/api/definitions/history.ts'
-import type { Machine } from '../../../../src/api/overview/machines.ts'
+import { type Machine, usedSpaceOf } from '../../../../src/api/overview/machines.ts'
 import { moment } from '../../../../src/features/alerts/machines.ts'
 import type { HistoryEntry, HistoryKind, StorageDay } from '../../../../src/features/alerts/types.ts'
 import { problemText } from '../../problem.ts'
@@ -88,9 +88,8 @@ function Chart (
   const isCluster = latest.cluster_used !== undefined
   const byTime = new Map(days.map((day) => [Date.parse(day.date), isCluster ? day.cluster_used : day.used]))
   const end = Date.parse(latest.date)
-  // The peer measures only now and then, so the last bar would otherwise contradict the machines' cards.
-  const current = machines.reduce((sum, { space }) => sum + (space?.use?.used ?? 0), 0)
-  if (isCluster) byTime.set(end, Math.max(current, latest.cluster_used))
+  // The peer records the highest total of each day, so the last bar would otherwise contradict the machines' cards.
+  if (isCluster) byTime.set(end, usedSpaceOf(machines) ?? latest.cluster_used)
   const start = end - (daysShown - 1) * dayLength
   const bars = Array.from({ length: daysShown }, (_, index) => {
     const time = start + index * dayLength
