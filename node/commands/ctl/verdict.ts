@@ -2,7 +2,7 @@
 import { awaitVerdict, checkFiles, isConclusive, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
 import { within } from '../../../src/base/async/signals.ts'
 import { systemClock } from '../../../src/base/component.ts'
-import { plural } from '../../../src/base/encoding/counts.ts'
+import { formatCount } from '../../../src/base/encoding/counts.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { isShort } from '../../../src/features/repair/inventory/report.ts'
 import { maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
@@ -63,7 +63,7 @@ export async function verdictOf (
       line?.clear()
       err(`waiting: ${printable(reported = reason)}\n`)
     }
-    line?.update(`Waiting for the copies of ${plural(count, 'item')}`)
+    line?.update(`Waiting for copies: ${formatCount(count)} left`)
   }
   const verdict = await awaitVerdict(client, cids, { signal, persists, onWait }).finally(line?.clear)
   if (verdict !== undefined && verdict.unknown > 0) {

@@ -2,7 +2,6 @@
 import { resolve } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
-import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { BackupFile } from '../../../../src/features/backup/archive.ts'
@@ -13,7 +12,7 @@ import { type FileList, listsIn, saveList, snapshotAt } from '../../../features/
 import { recordFailures } from '../../../features/backup/uncopied.ts'
 import { codeOf } from '../../../system/files.ts'
 import { quoted } from '../../invocation.ts'
-import { command, type CommandContext, nounOf, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { duration, timeoutOf } from '../duration-flags.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { resolveCids } from '../lookup/resolve.ts'
@@ -21,7 +20,7 @@ import { filterFlags, filterOf } from '../selection.ts'
 import { snapshotFlag } from './backup-flags.ts'
 import { forEachFile, withStatus } from './each-file.ts'
 import { hasFileList, remoteCluster, rethrow, stillReceiving } from './remote-cluster.ts'
-import { isMuchLarger, sizeOf } from './snapshots.ts'
+import { compareSizes, isMuchLarger, longestOf } from './snapshots.ts'
 import { verify } from './verify.ts'
 import { VersionCount } from './version-count.ts'
 
@@ -53,14 +52,18 @@ async function whyIncomplete ({ client, signal, program }: Context): Promise<str
  * Warns if a full backup has less than half as many files as the previous snapshot, which can happen after a server was
  * rebuilt.
  */
-function warnOfShrinking (context: Context, folder: string, list: FileList, lists: readonly FileList[]): void {
+async function warnOfShrinking (
+  context: Context,
+  folder: string,
+  list: FileList,
+  lists: readonly FileList[]
+): Promise<void> {
   const previous = snapshotAt(lists, list.number - 1)
-  const [number, size] = [previous[0]?.number, sizeOf(previous)]
-  if (list.scope !== 'all' || !isMuchLarger(size, list.count)) return
+  const [number, longest] = [previous[0]?.number, longestOf(previous)]
+  if (list.scope !== 'all' || longest === undefined || !isMuchLarger(longest.count, list.count)) return
+  const sizes = await compareSizes(context, [list.number, list], [number, longest])
   context.err(
-    `warning: snapshot ${list.number} has only ${
-      plural(list.count, nounOf(context))
-    }, but snapshot ${number} has ${size}. If this cluster has lost them, bring them back with: ${context.program} restore ${
+    `warning: ${sizes}. If this cluster has lost them, bring them back with: ${context.program} restore ${
       printable(quoted(folder))
     } --snapshot ${number}\n`
   )
@@ -71,19 +74,18 @@ async function write (context: Context, folder: string, names: readonly string[]
   const connect = (signal: AbortSignal) => remoteCluster(client, signal, timeoutOf(flags))
   const [doubt, cids] = [await whyIncomplete(context), await resolveCids(context, names)]
   const scope = names.length > 0 || filterOf(flags) !== undefined ? 'selection' : 'all'
-  const noun = nounOf(context)
   let listed = 0
-  const versions = new VersionCount()
+  const listedVersions = new VersionCount()
   async function* files (): AsyncGenerator<BackupFile> {
     const source = connect(context.signal)
     for await (const pin of selectedPins(context, cids)) {
       listed++
       const decoded = pinFromJson(pin)
-      versions.add(decoded)
+      listedVersions.add(decoded)
       yield await backupFileOf(decoded, source)
     }
   }
-  const result = await withArchive(folder, 'write', context, async (archive) => {
+  const { versions, ...result } = await withArchive(folder, 'write', context, async (archive) => {
     const lists = await listFolderOf(folder)
     const earlier = await listsIn(lists)
     if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
@@ -91,7 +93,7 @@ async function write (context: Context, folder: string, names: readonly string[]
     // scope `all` would supersede them, and so hide any files that this peer's pinset lacks.
     const list = await withStatus(
       context,
-      () => `listing ${plural(listed, noun)}`,
+      () => `listing ${listedVersions.describe(context, listed)}`,
       async () => await saveList(lists, files(), doubt === undefined ? scope : 'selection')
     )
     if (list === undefined) {
@@ -99,8 +101,8 @@ async function write (context: Context, folder: string, names: readonly string[]
         `nothing was backed up: ${scope === 'all' ? 'the cluster has no files' : 'no file matches the filter'}`
       )
     }
-    warnOfShrinking(context, folder, list, earlier)
-    const { done, failed } = await forEachFile(context, [list], {
+    await warnOfShrinking(context, folder, list, earlier)
+    const { done, failed, versions } = await forEachFile(context, [list], {
       progress: () => `${humanBytes(archive.bytes.written)} new`,
       createJob: (signal) => {
         const source = connect(signal)
@@ -113,6 +115,7 @@ async function write (context: Context, folder: string, names: readonly string[]
     await archive.flush()
     await recordFailures(list, failed)
     return {
+      versions,
       snapshot: list.number,
       complete: done,
       incomplete: Math.max(failed.length, list.count - done),
@@ -126,14 +129,12 @@ async function write (context: Context, folder: string, names: readonly string[]
   await out.value(
     result,
     () =>
-      `Backed up ${
-        result.incomplete > 0 ? plural(result.complete, noun) : versions.describe(context, result.complete)
-      } as snapshot ${result.snapshot}, with ${news}.\n`
+      `Backed up ${versions.done.describe(context, result.complete)} as snapshot ${result.snapshot}, with ${news}.\n`
   )
   if (result.incomplete > 0) {
     throw new Error(
       `${
-        plural(result.incomplete, `${noun} is`, `${noun}s are`)
+        versions.failed.withVerb(context, result.incomplete, ['is', 'are'])
       } incomplete. Check "${program} status", and run the backup again`
     )
   }

@@ -2,13 +2,14 @@
 import { mapConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { abortWith } from '../../../../src/base/async/signals.ts'
 import { TaskGroup } from '../../../../src/base/async/task-group.ts'
-import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { formatCount } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/features/backup/archive.ts'
 import { type FileList, filesOf } from '../../../features/backup/file-lists.ts'
-import { type CtlContext, nounOf } from '../command.ts'
+import type { CtlContext } from '../command.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 import { labelOf } from './snapshots.ts'
+import { VersionCount } from './version-count.ts'
 
 const concurrency = 16
 /** The number of files that `FileJob.prepare` receives at a time. */
@@ -41,6 +42,7 @@ export interface Tally {
   done: number
   /** The CIDs of the files that failed. */
   readonly failed: string[]
+  readonly versions: { readonly done: VersionCount, readonly failed: VersionCount }
   /** True if a file list does not match its checksum. Files may then be missing from it, or have wrong options. */
   hasDamagedList: boolean
 }
@@ -82,14 +84,15 @@ export async function forEachFile (
   snapshot: readonly FileList[],
   { progress, createJob, groupsOf = singleFiles }: FileWork
 ): Promise<Tally> {
-  const tally: Tally = { done: 0, failed: [], hasDamagedList: false }
-  const total = plural(snapshot.reduce((sum, { count }) => sum + count, 0), nounOf(context))
+  const versions = { done: new VersionCount(), failed: new VersionCount() }
+  const tally: Tally = { done: 0, failed: [], versions, hasDamagedList: false }
+  const total = formatCount(snapshot.reduce((sum, { count }) => sum + count, 0))
   const tasks = new TaskGroup()
   const [unlink, job] = [abortWith(tasks, context.signal), createJob(tasks.signal)]
   try {
     await withStatus(
       context,
-      () => `${formatCount(tally.done + tally.failed.length)} of ${total}, ${progress()}`,
+      () => `${formatCount(tally.done + tally.failed.length)} of ${total} done, ${progress()}`,
       async (report) => {
         const files = filesOf(snapshot, ({ path }) => {
           if (!tally.hasDamagedList) report(`${path} is damaged, so files may be missing or have wrong options`)
@@ -100,11 +103,13 @@ export async function forEachFile (
             try {
               await job.run(file, group)
               tally.done++
+              versions.done.add(file.pin)
             } catch (error) {
               tasks.signal.throwIfAborted()
               if (!(error instanceof IncompleteFileError)) throw error
               report(`${labelOf(file.pin)}: ${error.message}`)
               tally.failed.push(file.pin.cid.toString())
+              versions.failed.add(file.pin)
             }
           }
         }

@@ -96,8 +96,9 @@ export async function restoreFiles (
   /** The CIDs of the selected files that are in the cluster now. */
   const stored = new Set<string>()
   const restoredVersions = new VersionCount()
+  const byOutcome = new Map(Object.keys(counts).map((outcome) => [outcome, new VersionCount()]))
   let sharedFiles = 0
-  const { failed, hasDamagedList } = await withArchive(
+  const { failed, versions: { failed: failedVersions }, hasDamagedList } = await withArchive(
     folder,
     'read',
     context,
@@ -122,6 +123,7 @@ export async function restoreFiles (
               : await (names.get(group)?.restore(file, isRequested(pin), { signal })
                 ?? restoreFile(file, archive, target, { signal })))
             counts[outcome]++
+            byOutcome.get(outcome)?.add(pin)
             if (outcome !== 'expired' && outcome !== 'skipped') stored.add(pin.cid.toString())
             if (['restored', 'too_few_copies', 'repaired'].includes(outcome)) uploaded.push(pin.cid.toString())
             if (outcome !== 'restored' && outcome !== 'too_few_copies') return
@@ -149,36 +151,41 @@ export async function restoreFiles (
     failed: failed.length,
     expiring: versions.expiring.length
   }
-  /**
-   * Formats a count of files followed by a verb, such as `2 files were`. `one` and `many` are the forms of the verb.
-   */
-  const some = (count: number, one: string, many: string, adjective = ''): string =>
-    plural(count, `${adjective}${noun} ${one}`, `${adjective}${noun}s ${many}`)
+  const versionsOf = (outcome: keyof typeof counts): VersionCount => byOutcome.get(outcome) ?? new VersionCount()
+  const some = (outcome: keyof typeof counts, one: string, many: string, adjective = ''): string =>
+    versionsOf(outcome).withVerb(context, counts[outcome], [one, many], adjective)
   const changes = result.restored === 0 && counts.repaired > 0
-    ? [`Restored the content of ${plural(counts.repaired, noun)} from snapshot ${number}.`]
+    ? [`Restored the content of ${versionsOf('repaired').describe(context, counts.repaired)} from snapshot ${number}.`]
     : [
       `Restored ${restoredVersions.describe(context, result.restored)} from snapshot ${number}.`,
-      counts.repaired > 0 && `${some(counts.repaired, 'had no copy, and has', 'had no copy, and have')} been repaired.`
+      counts.repaired > 0 && `${some('repaired', 'had no copy, and has', 'had no copy, and have')} been repaired.`
     ]
   const linesOf = (lines: ReadonlyArray<string | false>): string =>
     lines.map((line) => line === false ? '' : `${printable(line)}\n`).join('')
   await out.value(result, () => linesOf([
     ...changes,
-    counts.exists > 0 && `${some(counts.exists, 'was', 'were')} already in the cluster.`,
-    counts.expired > 0 && `${some(counts.expired, 'was', 'were', 'expired ')} skipped. See --include-expired.`
+    counts.exists > 0 && `${some('exists', 'was', 'were')} already in the cluster.`,
+    counts.expired > 0 && `${some('expired', 'was', 'were', 'expired ')} skipped. See --include-expired.`
   ]))
   const unshared = sharedFiles + summaries.filter(({ wasShared }) => wasShared).length
   err(linesOf([
     ...versionNotes(context, versions, `${quoted(folder)} --snapshot ${number}`),
-    unshared > 0 && `${some(unshared, 'is', 'are', 'shared ')} private now. To share again, use "${program} share".`
+    unshared > 0
+    && `${
+      plural(unshared, `shared ${noun} is`, `shared ${noun}s are`)
+    } private now. To share again, use "${program} share".`
   ]))
-  if (failed.length > 0) throw new Error(`${some(failed.length, 'was', 'were')} not restored, for the reasons above`)
+  if (failed.length > 0) {
+    throw new Error(
+      `${failedVersions.withVerb(context, failed.length, ['was', 'were'])} not restored, for the reasons above`
+    )
+  }
   if (hasDamagedList) throw damagedList()
   for (const { version } of versions.separate) if (stored.delete(version.cid)) stored.add(version.content)
   if (!await requireSafe(context, [...stored]) && counts.too_few_copies > 0) {
     throw new DamageError(
       `${
-        some(counts.too_few_copies, 'has', 'have', 'restored ')
+        some('too_few_copies', 'has', 'have', 'restored ')
       } too few copies, because too few machines are online and have space. Add machines with "${program} invite". Repair then adds the copies, which can take 20 minutes to start`
     )
   }

@@ -1,7 +1,6 @@
 /** `pinswarm restore`. */
 import { selectionQuery } from '../../../../src/api/client/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
-import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { versionOf } from '../../../../src/content/versions/record.ts'
 import { ArchiveCheck } from '../../../../src/features/backup/archive-check.ts'
@@ -10,7 +9,7 @@ import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { meets } from '../../../../src/model/pin/selection.ts'
 import { listFolderOf, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn } from '../../../features/backup/file-lists.ts'
-import { command, type CommandContext, nounOf, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName, publishedPrefix } from '../lookup/resolve.ts'
@@ -18,6 +17,7 @@ import { filterFlags, filterOf } from '../selection.ts'
 import { snapshotFlag } from './backup-flags.ts'
 import { restoreFiles, type Selection } from './restore-files.ts'
 import { chooseSnapshot, damagedList, labelOf, warnOfLarger } from './snapshots.ts'
+import { describeList } from './version-count.ts'
 
 const restoreFlags = {
   ...filterFlags,
@@ -78,8 +78,9 @@ async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: re
 }
 
 async function listSnapshots (context: Context, folder: string): Promise<void> {
-  for (const { number, time, scope, count } of await listsIn(await listFolderOf(folder))) {
-    const files = `${plural(count, nounOf(context))}${scope === 'all' ? '' : ' (a selection)'}`
+  for (const list of await listsIn(await listFolderOf(folder))) {
+    const { number, time, scope, count } = list
+    const files = `${await describeList(context, list)}${scope === 'all' ? '' : ' (a selection)'}`
     await context.out.value(
       { snapshot: number, time, scope, files: count },
       () => `snapshot ${number}  ${formatDate(Date.parse(time), 'seconds')}  ${files}\n`

@@ -1,11 +1,11 @@
 /** Chooses a snapshot of a backup, and describes its files. */
-import { plural } from '../../../../src/base/encoding/counts.ts'
 import { versionOf } from '../../../../src/content/versions/record.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { listFolderOf } from '../../../features/backup/backup-folder.ts'
 import { type FileList, listsIn, snapshotAt } from '../../../features/backup/file-lists.ts'
-import { type CtlContext, DamageError, nounOf, UsageError } from '../command.ts'
+import { type CtlContext, DamageError, isForPerson, UsageError } from '../command.ts'
 import { withTag } from '../lookup/resolve.ts'
+import { describeList } from './version-count.ts'
 
 /**
  * Returns `NAME@TAG`, which selects this file or version even if its name is not unique. Returns the CID for a pin
@@ -31,8 +31,17 @@ export async function chooseSnapshot (folder: string, number: number): Promise<r
   return snapshotAt(lists, number || Infinity)
 }
 
-/** Returns the number of files in the longest list of a snapshot. A sum would be wrong, because lists can overlap. */
-export const sizeOf = (snapshot: readonly FileList[]): number => Math.max(0, ...snapshot.map(({ count }) => count))
+/** Returns the longest list of a snapshot. A sum of their sizes would be wrong, because lists can overlap. */
+export const longestOf = (snapshot: readonly FileList[]): FileList | undefined =>
+  snapshot.toSorted((one, other) => other.count - one.count)[0]
+
+type Size = readonly [snapshot: number | undefined, list: FileList]
+
+/** Returns a clause such as `snapshot 2 has only 1 file, but snapshot 1 has 3`. */
+export const compareSizes = async (context: CtlContext, [later, few]: Size, [earlier, many]: Size): Promise<string> =>
+  `snapshot ${later} has only ${await describeList(context, few)}, but snapshot ${earlier} has ${
+    isForPerson(context) ? await describeList(context, many) : many.count
+  }`
 
 /**
  * Returns true if the file count of an earlier snapshot is over twice that of a later one, which suggests that the
@@ -42,17 +51,15 @@ export const isMuchLarger = (earlier: number, later: number): boolean => earlier
 
 /** Prints a warning if earlier snapshots have over twice as many files as this one. */
 export async function warnOfLarger (context: CtlContext, folder: string, snapshot: readonly FileList[]): Promise<void> {
-  const [size, first] = [sizeOf(snapshot), snapshot.at(-1)?.number ?? 0]
+  const [longest, first] = [longestOf(snapshot), snapshot.at(-1)?.number ?? 0]
+  if (longest === undefined) return
   const larger = (await listsIn(await listFolderOf(folder)))
-    .filter(({ number, count }) => number < first && isMuchLarger(count, size))
+    .filter(({ number, count }) => number < first && isMuchLarger(count, longest.count))
   const last = larger.pop()
   if (last === undefined) return
   const others = larger.length === 0 ? '' : ` The same goes for ${snapshotsText(larger)}.`
-  context.err(
-    `warning: snapshot ${snapshot[0]?.number} has only ${
-      plural(size, nounOf(context))
-    }, but snapshot ${last.number} has ${last.count}. To use that one, add --snapshot ${last.number}.${others}\n`
-  )
+  const sizes = await compareSizes(context, [snapshot[0]?.number, longest], [last.number, last])
+  context.err(`warning: ${sizes}. To use that one, add --snapshot ${last.number}.${others}\n`)
 }
 
 /** Formats the snapshot numbers of file lists, such as `snapshots 1-3, 7`. */

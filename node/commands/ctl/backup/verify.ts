@@ -8,10 +8,11 @@ import type { DamagedCar } from '../../../features/backup/car-archive.ts'
 import { checkLists, type IncompleteFile, type ListFindings } from '../../../features/backup/check-lists.ts'
 import { type FileList, filesOf, listsIn } from '../../../features/backup/file-lists.ts'
 import { recordsWithoutList } from '../../../features/backup/uncopied.ts'
-import { type CtlContext, DamageError, nounOf } from '../command.ts'
+import { type CtlContext, DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withStatus } from './each-file.ts'
 import { chooseSnapshot, labelOf, snapshotsText } from './snapshots.ts'
+import { VersionCount } from './version-count.ts'
 
 function incompleteText ({ pin, loss: { paths, count }, lists, wasCopied }: IncompleteFile): string {
   const where = snapshotsText(lists)
@@ -56,14 +57,19 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     for (const line of [...damaged.map(damagedText), ...found.map(incompleteText)]) warn(line)
 
     const counts = { complete: 0, incomplete: 0 }
+    const versions = { complete: new VersionCount(), incomplete: new VersionCount() }
     for await (const file of filesOf(snapshot, () => {})) {
-      counts[await check.lossOf(file) === undefined ? 'complete' : 'incomplete']++
+      const state = await check.lossOf(file) === undefined ? 'complete' : 'incomplete'
+      counts[state]++
+      versions[state].add(file.pin)
     }
+    const describe = (state: keyof typeof counts): string =>
+      versions[state].describe(context, counts[state], `${state} `)
     const [lostFiles, lostBlocks] = [
       found.filter(({ wasCopied }) => wasCopied),
       cars.reduce((sum, { lost }) => sum + lost, 0)
     ]
-    const [shown, noun] = [snapshot[0]?.number ?? 0, nounOf(context)]
+    const shown = snapshot[0]?.number ?? 0
     await out.value(
       {
         snapshot: shown,
@@ -74,8 +80,8 @@ export async function verify (context: CtlContext, folder: string, number: numbe
         never_copied: found.length - lostFiles.length
       },
       () =>
-        `Hashed ${humanBytes(bytes)}. Snapshot ${shown} has ${plural(counts.complete, `complete ${noun}`)}${
-          counts.incomplete > 0 ? ` and ${plural(counts.incomplete, `incomplete ${noun}`)}` : ''
+        `Hashed ${humanBytes(bytes)}. Snapshot ${shown} has ${describe('complete')}${
+          counts.incomplete > 0 ? ` and ${describe('incomplete')}` : ''
         }.\n`
     )
     const hasLostList = damaged.some(({ list, copy }) =>

@@ -215,4 +215,12 @@ it('counts items instead of files on a terminal', async () => {
   expect(await succeed('backup', backup)).toContain('Backed up 1 item as')
   expect(await succeed('restore', backup)).toContain('1 item was already')
   expect(await succeed('status')).toMatch(/^1 item .* ITEMS /s)
+
+  for (const a of ['b', 'c']) await publish({ a })
+  expect(await succeed('backup', backup)).toContain('Backed up 1 item and 2 older versions as')
+  expect(await succeed('backup', '--verify', backup)).toContain('1 complete item and 2 complete older versions.')
+  expect(await succeed('restore', '--snapshots', backup)).toMatch(/ 1 item\n.* 1 item and 2 older versions\n$/)
+  expect(await succeed('restore', backup)).toContain('1 item and 2 older versions were already')
+  process.stdout.isTTY = false
+  expect(await succeed('restore', '--snapshots', backup)).toMatch(/ 3 files\n$/)
 })
