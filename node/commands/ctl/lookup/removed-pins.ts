@@ -12,7 +12,7 @@ import { type CtlContext, isForPerson, UsageError } from '../command.ts'
 import { supported } from '../editing.ts'
 import { parseCid } from '../ids.ts'
 import { allVersions, type NamedPin, type PinSource, versionPin } from './named-pins.ts'
-import { isName, matchNames, onlyPin, publishedPrefix, withTag } from './resolve.ts'
+import { isName, matchNames, onlyPin, publishedPrefix, suggestionOr, withTag } from './resolve.ts'
 
 const listCommand = 'pin restore --list'
 
@@ -34,10 +34,12 @@ async function findRemoved (context: CtlContext, args: readonly string[], since?
     }
   }
   const matches = await matchNames({ client, signal, listPins }, args.filter((text) => isRemovedName(context, text)))
-  for (const [text, { pins, segments }] of matches) {
+  for (const [text, { pins, segments, suggestion }] of matches) {
     if (pins.length > 0 && segments.length === 0) continue
     throw new UsageError(
-      `no removed file has the name or CID ${JSON.stringify(text)}. To list them, run: ${program} ${listCommand}`
+      `no removed file has the name or CID ${JSON.stringify(text)}${
+        suggestionOr(suggestion, `To list them, run: ${program} ${listCommand}`)
+      }`
     )
   }
   return { matches, times }

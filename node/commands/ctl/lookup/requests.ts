@@ -12,7 +12,7 @@ import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { uploadBar } from '../progress.ts'
 import { namedPins } from './named-pins.ts'
-import { withoutPrefix } from './resolve.ts'
+import { asSite, suggestionOr, withoutPrefix } from './resolve.ts'
 
 export interface PublishContext extends CtlContext {
   /** Print only the CID, and no progress. @default false */
@@ -49,11 +49,13 @@ export async function findGivenName (context: CtlContext, text: string): Promise
 export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
   const state = await findGivenName(context, text)
   if (state !== undefined) return state
-  throw new UsageError(
-    `the name ${JSON.stringify(text)} does not exist. ${text.includes('@') ? 'Give it without any @VERSION. ' : ''}${
-      context.backup?.hint ?? `To list the names, run: ${context.program} name ls`
-    }`
-  )
+  const site = asSite(text)?.replace(/[/@].*/s, '')
+  // Ignore errors, because the suggestion only improves the message.
+  const similar = site === undefined ? undefined : await findName(context, site).catch(() => undefined)
+  const advice = `${text.includes('@') ? 'Give it without any @VERSION. ' : ''}${
+    context.backup?.hint ?? `To list the names, run: ${context.program} name ls`
+  }`
+  throw new UsageError(`the name ${JSON.stringify(text)} does not exist${suggestionOr(similar?.name, advice)}`)
 }
 
 /**

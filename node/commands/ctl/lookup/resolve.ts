@@ -11,8 +11,10 @@ import { formatCount } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { tagLength } from '../../../../src/content/versions/version-ids.ts'
 import { isPinswarm } from '../../cli/command.ts'
+import { didYouMean } from '../../cli/suggest.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
@@ -36,6 +38,8 @@ export interface Target {
 export interface Match {
   readonly pins: readonly NamedPin[]
   readonly segments: readonly string[]
+  /** Set if no pin matches, but one would match this argument. */
+  readonly suggestion?: string
 }
 
 export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
@@ -104,6 +108,16 @@ const readingsOf = (text: string) =>
 export const withoutPrefix = (text: string): string =>
   text.startsWith(publishedPrefix) && text !== publishedPrefix ? text.slice(publishedPrefix.length) : text
 
+/** Converts an argument that starts with a host name, such as `example.com/a`, to `site:example.com/a`. */
+export function asSite (text: string): string | undefined {
+  const [, host, rest] = /^([\w.-]+)([/@].*)?$/s.exec(withoutPrefix(text)) ?? []
+  return host === undefined ? undefined : `${sitePrefix}${host.toLowerCase()}${rest ?? ''}`
+}
+
+/** Returns the end of an error message about an unknown name: the suggestion if there is one, or else `advice`. */
+export const suggestionOr = (suggestion: string | undefined, advice: string): string =>
+  suggestion === undefined ? `. ${advice}` : didYouMean([printable(quoted(suggestion))])
+
 /**
  * Returns the pins whose CID ends with `tag`. The candidates are all versions if `pin` is a published name, and
  * otherwise only `pin`. An empty tag selects `pin` itself.
@@ -145,7 +159,7 @@ export async function matchNames (
     const pins = byName.get(name) ?? []
     for (const [at, pin] of pins.entries()) pins[at] = await withEarlierVersions(context, pin, tag)
   }
-  return new Map(texts.map((text) => {
+  const found = new Map(texts.map((text): [string, Match] => {
     const matches = readingsOf(text).map(({ selectors, segments }) => ({
       pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.flatMap((pin) => taggedPins(pin, tag)) ?? []),
       segments
@@ -158,13 +172,20 @@ export async function matchNames (
       pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
     }]
   }))
+  const sites = texts.flatMap((text) => found.get(text)?.pins.length === 0 ? asSite(text) ?? [] : [])
+  if (sites.length === 0) return found
+  const ofSites = await matchNames(context, sites, list)
+  return new Map(Array.from(found, ([text, match]) => {
+    const suggestion = asSite(text) ?? ''
+    return [text, ofSites.get(suggestion)?.pins[0] === undefined ? match : { ...match, suggestion }]
+  }))
 }
 
 /** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
 export function onlyPin (
   { err, program, backup }: NameContext,
   text: string,
-  { pins, segments }: Match,
+  { pins, segments, suggestion }: Match,
   listCommand?: string
 ): NamedPin {
   const sorted = pins.toSorted((one, other) => other.time - one.time)
@@ -173,8 +194,8 @@ export function onlyPin (
     // If the text looks like a mistyped CID or path, throw the parse error, which is more helpful than the error below.
     if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
     throw new UsageError(
-      `no file is named ${JSON.stringify(text)}. ${
-        backup?.hint ?? `To search, also inside folders, run: ${program} ls -r --search TEXT`
+      `no file is named ${JSON.stringify(text)}${
+        suggestionOr(suggestion, backup?.hint ?? `To search, also inside folders, run: ${program} ls -r --search TEXT`)
       }`
     )
   }
@@ -235,7 +256,9 @@ export const resolveReadable = async (context: NameContext, args: readonly strin
       const match = matches.get(text)
       if (match?.pins[0] === undefined) {
         throw new UsageError(
-          `this token has no file named ${JSON.stringify(text)}. To list its files, run: ${context.program} name ls`
+          `this token has no file named ${JSON.stringify(text)}${
+            suggestionOr(match?.suggestion, `To list its files, run: ${context.program} name ls`)
+          }`
         )
       }
       return { ...targetOf(context, text, match), reader: nameReader(context.client, match.pins[0]) }

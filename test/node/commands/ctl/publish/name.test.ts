@@ -39,6 +39,19 @@ it('removes one version given as NAME@VERSION, and prints how to undo it', async
   }
 })
 
+it('suggests the name of a site if its prefix is missing', async () => {
+  const { run, succeed, write, folder } = await publisher()
+  await write({ a: 'a' })
+  await succeed('publish', folder, '--site', 'a.example')
+  for (const command of [['name', 'log'], ['ls'], ['share'], ['rm']]) {
+    expect(await run(...command, 'A.example')).toMatchObject(failure('Did you mean site:a.example?'))
+    expect(await run(...command, 'b.example')).toMatchObject(failure(', run: pinswarm '))
+  }
+  expect(await run('cat', 'a.example/a')).toMatchObject(failure('Did you mean site:a.example/a?'))
+  await succeed('rm', '--yes', 'site:a.example')
+  expect(await run('pin', 'restore', 'a.example')).toMatchObject(failure('Did you mean site:a.example?'))
+})
+
 it('names the machine that published a version, on a terminal and in JSON', async () => {
   const { succeed, publish, peer } = await publisher()
   await publish({ a: 'one' })
