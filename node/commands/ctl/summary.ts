@@ -23,7 +23,7 @@ import { quoted } from '../invocation.ts'
 import { type CtlContext, isForPerson, nounOf } from './command.ts'
 import { problemLines } from './format/problem.ts'
 import { maxShown, shortlist } from './format/shortlist.ts'
-import { table, wrapped } from './format/table.ts'
+import { formatDate, table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
 
@@ -55,7 +55,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     isForPerson(context) ? unlessUnsupported(clientOf(settingsApi, client, { signal }).settings()) : undefined
   ])
   const situation = ownSituation(machines, list, inventory)
-  const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun })
+  const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun, formatTime: formatDate })
   const merges = out.isPlain && isLarge(machines.length)
   return {
     headline: situation === undefined ? headline : situationHeadline(situation, headline),
@@ -66,7 +66,17 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     notifications: settings === undefined ? [] : notificationProblems(settings),
     lacksScrub: settings?.scrubs === false && inventory.files > 0,
     tasks: tasksOf(
-      { machines, inventory, report, alerts, raft, situation, merges, selectorOf: quotedSelectors(machines) },
+      {
+        machines,
+        inventory,
+        report,
+        alerts,
+        raft,
+        situation,
+        merges,
+        selectorOf: quotedSelectors(machines),
+        formatTime: formatDate
+      },
       noun
     )
   }
@@ -86,7 +96,8 @@ export async function loadTasks (context: CtlContext, report: ReplicationReport)
     report,
     alerts,
     merges: context.out.isPlain,
-    selectorOf: quotedSelectors(machines)
+    selectorOf: quotedSelectors(machines),
+    formatTime: formatDate
   })
     .map((task) => isIsolated && task.action === 'replace' ? { ...task, commands: [] } : task)
 }

@@ -1,7 +1,7 @@
 /** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
 import { errorText } from '../../base/component.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
-import { offlineText } from '../../features/alerts/machines.ts'
+import { offlineText, type TimeFormat } from '../../features/alerts/machines.ts'
 import type { FileTotal, Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import { hasStatus } from '../errors.ts'
 import { formatCount, plural } from './format.ts'
@@ -18,6 +18,8 @@ export interface Headline {
   readonly notes: readonly string[]
   /** The filter of the file list that shows the files in question. */
   readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | 'one-copy' | undefined
+  /** True if the remedy is to add a machine. */
+  readonly needsMachine?: boolean
 }
 
 /** `outdated`: the peer has not responded recently, so the last inventory proves nothing. */
@@ -38,14 +40,18 @@ const another = (count: number, one: string, many: string, noun: Noun): string =
   `Another ${count === 1 ? `${noun} ${one}` : files(count, one, many, noun)}`
 
 /** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
-function causeOf (peers: readonly InventoryPeer[], state: 'unavailable' | 'at_risk'): string | undefined {
+function causeOf (
+  peers: readonly InventoryPeer[],
+  state: 'unavailable' | 'at_risk',
+  formatTime?: TimeFormat
+): string | undefined {
   const namesOf = (some: readonly InventoryPeer[]): string =>
     machinesAre(some.map(({ id, peername }) => machineName(id, peername)))
   const offline = peers.filter(({ problem }) => problem === 'offline')
   const [first] = offline
   if (first !== undefined && offline.length === 1) {
     const lastSeen = first.last_seen === null ? undefined : Date.parse(first.last_seen)
-    return offlineText({ name: machineName(first.id, first.peername), lastSeen })
+    return offlineText({ name: machineName(first.id, first.peername), lastSeen }, formatTime)
   }
   if (offline.length > 0) return `${namesOf(offline)} offline`
   const unresponsive = peers.filter(({ problem }) => problem === 'unresponsive')
@@ -62,14 +68,14 @@ function causeOf (peers: readonly InventoryPeer[], state: 'unavailable' | 'at_ri
   }`
 }
 
-function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefined {
+function dangerOf ({ states, peers }: Inventory, noun: Noun, formatTime?: TimeFormat): Headline | undefined {
   const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
   if (unavailable > 0) {
     const short = `${files(unavailable, 'has', 'have', noun)} no reachable copy`
     return {
       tone: 'bad',
       sentence: short,
-      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0), 'unavailable'),
+      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0), 'unavailable', formatTime),
       short,
       notes: atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [],
       filter: 'unavailable'
@@ -77,7 +83,7 @@ function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefin
   }
   if (atRisk === 0) return undefined
   const short = `${files(atRisk, 'has', 'have', noun)} too few copies`
-  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0), 'at_risk')
+  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0), 'at_risk', formatTime)
   return {
     tone: 'busy',
     sentence: short,
@@ -150,7 +156,8 @@ function safetyOf (
         rangeFor(local)
       }, but all on one computer`,
       short: `${files(local.files, 'is', 'are', noun)} on one computer`,
-      notes: ['If that computer fails, all of these copies are lost. Add a machine on another computer.', ...notes]
+      notes: ['If that computer fails, all of these copies are lost. Add a machine on another computer.', ...notes],
+      needsMachine: true
     }
   }
   const safe = {
@@ -182,12 +189,14 @@ export interface HeadlineOptions {
   readonly describe?: (error: unknown) => string
   /** The word that the headline uses for pins. @default 'item' */
   readonly noun?: Noun
+  /** @default the format of the locale */
+  readonly formatTime?: TimeFormat
 }
 
 export function headlineOf (
   knowledge: Knowledge,
   machines: readonly Machine[] = [],
-  { describe = errorText, noun = 'item' }: HeadlineOptions = {}
+  { describe = errorText, noun = 'item', formatTime }: HeadlineOptions = {}
 ): Headline {
   switch (knowledge.kind) {
     case 'loading':
@@ -203,7 +212,7 @@ export function headlineOf (
           : `The check failed: ${describe(knowledge.error)}.`
       )
     case 'loaded':
-      return dangerOf(knowledge.inventory, noun) ?? doubtOf(knowledge.inventory, noun)
+      return dangerOf(knowledge.inventory, noun, formatTime) ?? doubtOf(knowledge.inventory, noun)
         ?? (isStale(machines) ? checking : safetyOf(knowledge.inventory, noun))
   }
 }

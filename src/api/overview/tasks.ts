@@ -1,6 +1,7 @@
 /** Lists the problems that the user must resolve, for the dashboard and for `pinswarm status`. */
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { groupTitle, isLarge, maxNamed } from '../../features/alerts/groups.ts'
+import type { TimeFormat } from '../../features/alerts/machines.ts'
 import { type ClusterFacts, problemSources } from '../../features/alerts/problem-sources.ts'
 import type { ServerFacts } from '../../features/alerts/server-problems.ts'
 import type { ActiveAlert } from '../../features/alerts/types.ts'
@@ -26,6 +27,8 @@ export interface TaskSources {
   readonly situation?: Situation | undefined
   /** Returns the argument that selects a machine in a command. */
   readonly selectorOf?: (machine: Machine) => string
+  /** @default the format of the locale */
+  readonly formatTime?: TimeFormat
   /** Whether a large cluster gets one task for a problem that many servers share. @default true */
   readonly merges?: boolean
 }
@@ -37,7 +40,10 @@ const lostItems = ({ states, peers }: Inventory): number =>
     states.unavailable.files
   )
 
-function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: TaskSources, noun: Noun): ClusterFacts {
+function factsOf (
+  { machines, inventory, report, alerts, raft, selectorOf, formatTime }: TaskSources,
+  noun: Noun
+): ClusterFacts {
   const behind = new Map<string | undefined, ServerFacts['behind']>([
     ...alerts.filter(({ name }) => name === 'behind').map(({ peer }) => [peer, {}] as const),
     ...report?.behind?.map((peer) => [peer.id, peer] as const) ?? []
@@ -52,6 +58,7 @@ function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: Tas
   const facts = {
     servers,
     report,
+    formatTime,
     files: (count: number) => plural(count, noun),
     withoutLeader: raft?.leader === '' ? raftSummary(raft) : undefined
   }

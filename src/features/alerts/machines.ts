@@ -39,5 +39,10 @@ export function moment (time: number): string {
   return date.toLocaleString(undefined, { timeStyle: 'short', dateStyle: isToday ? undefined : 'medium' })
 }
 
-export const offlineText = ({ name, lastSeen }: Pick<MachineState, 'name' | 'lastSeen'>): string =>
-  lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${moment(lastSeen)}`
+/** Formats a Unix time in ms. */
+export type TimeFormat = (time: number) => string
+
+export const offlineText = (
+  { name, lastSeen }: Pick<MachineState, 'name' | 'lastSeen'>,
+  formatTime: TimeFormat = moment
+): string => lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${formatTime(lastSeen)}`

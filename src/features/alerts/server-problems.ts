@@ -11,7 +11,7 @@ import {
 } from '../../model/problem.ts'
 import type { InventoryPeer } from '../repair/inventory/report.ts'
 import { lagAdvice } from '../repair/lag/lag-advice.ts'
-import { isFull, isLow, type MachineState, offlineText } from './machines.ts'
+import { isFull, isLow, type MachineState, offlineText, type TimeFormat } from './machines.ts'
 
 /** What is known about a server. The overview and `ProblemFinder` each know only some of the optional facts. */
 export interface ServerFacts extends MachineState {
@@ -38,19 +38,21 @@ export interface ServersFacts {
   readonly servers: readonly ServerFacts[]
   /** Formats a number of items, such as `3 items`. */
   readonly files: (count: number) => string
+  /** @default the format of the locale */
+  readonly formatTime?: TimeFormat | undefined
 }
 
 /** Creates a `ProblemSource` that runs `check` on each server. */
 const eachServer = <const Name extends string>(
   name: Name,
   shownAs: 'task' | 'alert',
-  check: (server: ServerFacts, files: ServersFacts['files']) => Problem | undefined
+  check: (server: ServerFacts, files: ServersFacts['files'], formatTime?: TimeFormat) => Problem | undefined
 ): ProblemSource<ServersFacts, Name> => ({
   name,
   shownAs,
-  find: ({ servers, files }) =>
+  find: ({ servers, files, formatTime }) =>
     servers.flatMap((server) => {
-      const problem = check(server, files)
+      const problem = check(server, files, formatTime)
       return problem === undefined ? [] : { ...problem, peer: server.id }
     })
 })
@@ -67,11 +69,11 @@ function offlineCommands ({ isMember, selector }: ServerFacts, unavailable: numb
   return [addMachine, ['To remove the lost one', `pinswarm peers rm ${selector}`]]
 }
 
-const offline = eachServer('offline', 'task', (server, files) => {
+const offline = eachServer('offline', 'task', (server, files, formatTime) => {
   if (server.state !== 'offline') return undefined
   const unavailable = server.holdings?.unavailable.files ?? 0
   return {
-    title: offlineText(server),
+    title: offlineText(server, formatTime),
     advice: sentences(
       unavailable > 0
         ? `Start it again, because ${files(unavailable)} ${

@@ -77,6 +77,8 @@ test('a server says first that it reaches nobody, or that it was revoked', async
   await first.add('note', '--wait')
   await page.goto(`${second.url}/webui/`)
   await expect(page.getByRole('heading', { level: 1 })).toHaveText(/has 2 copies, but all on one computer$/)
+  await page.locator('.summary').getByRole('button', { name: 'Add a machine…' }).click()
+  await page.getByRole('dialog', { name: 'Add a machine' }).getByRole('button', { name: 'Close' }).last().click()
   await first.pinswarm('peers rm --revoke second')
   await expectOwnSituation(page, 'This machine has lost its access to the cluster')
   expect(await second.onTerminal('status')).toMatch(/^This machine has lost its access/)

@@ -78,6 +78,7 @@ export function OverviewView (
       <Summary
         headline={isCauseListed ? { ...headline, cause: undefined } : headline}
         isEmpty={isEmpty && mayChange(session)}
+        onAddMachine={mayChange(session) ? () => open() : undefined}
       />
       {situation?.kind === 'revoked' && (
         <Notice>

@@ -142,6 +142,7 @@ it('reports a dead machine, and removes it by the name that it suggests', async 
   await cluster.clock.advance(60_000)
   const { stdout } = await run('status', '--summary')
   expect(stdout).toMatch(/^1 file has too few copies: pi has been offline[^]*\npi@\w+ +offline since/)
+  expect(stdout.match(/offline since \d{4}-\d\d-\d\d \d\d:\d\d/g)).toHaveLength(3)
   expect(await run('peers', 'rm', 'pi')).toMatchObject(failure('3 machines are named'))
   expect(await run('peers', 'rm', /peers rm (\S+)/.exec(stdout)?.[1] ?? '')).toMatchObject({ code: 0 })
   expect(peer.members?.().map(({ state }) => state)).toEqual(['present', 'present'])

@@ -6,18 +6,23 @@ import { machinesAre } from '../../../../src/api/overview/phrases.ts'
 import { isFull } from '../../../../src/features/alerts/machines.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import type { IconName, Tone } from '../../ui/index.ts'
-import { Icon, LinkButton } from '../../ui/index.ts'
+import { Button, Icon, LinkButton } from '../../ui/index.ts'
 import { withCode } from '../../ui/with-code.tsx'
 
 const icons: Readonly<Record<Tone, IconName>> = { good: 'safe', busy: 'warning', bad: 'warning', idle: 'unknown' }
 
 const iconOf = ({ tone, filter }: Headline): IconName => filter === 'pending' ? 'recover' : icons[tone]
 
-/** `isEmpty`: the cluster has no files, and the user may add some. */
-export function Summary (
-  { headline, isEmpty }: { readonly headline: Headline, readonly isEmpty: boolean }
-): JSX.Element {
-  const { tone, sentence, cause, notes, filter } = headline
+interface Props {
+  readonly headline: Headline
+  /** True if the cluster has no files, and the user may add some. */
+  readonly isEmpty: boolean
+  /** Undefined if the user may not add machines. */
+  readonly onAddMachine: (() => void) | undefined
+}
+
+export function Summary ({ headline, isEmpty, onAddMachine }: Props): JSX.Element {
+  const { tone, sentence, cause, notes, filter, needsMachine = false } = headline
   return (
     <header class={`summary ${tone}`}>
       <span class="summary-icon">
@@ -36,6 +41,8 @@ export function Summary (
       </div>
       {isEmpty
         ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>
+        : needsMachine && onAddMachine !== undefined
+        ? <Button onClick={onAddMachine}>Add a machine…</Button>
         : (
           <LinkButton tone={tone === 'bad' ? 'primary' : 'plain'} href={hrefWith(['pins'], { filter })}>
             {filter === undefined ? 'Browse files' : 'Show these files'}
