@@ -235,13 +235,17 @@ export class Reconciler {
     if ((this.#findings?.blocked['no eligible peer'] ?? 0) > 0) {
       await this.#removals.forgetApplied((peer) => view.isOnline(peer), options)
     }
-    await this.#scanPinset(options)
+    const pollTime = this.#host.monotonic() - started
+    const workTime = await this.#scanPinset(options)
     this.#presence = view.summary()
-    this.#restsUntil = this.#host.monotonic() + restAfter(this.#host.monotonic() - started)
+    this.#restsUntil = this.#host.monotonic() + restAfter(pollTime + workTime)
   }
 
-  /** While nothing changes in a healthy cluster, the pinset is read only once per grace period, for the daily checks. */
-  async #scanPinset (options: AbortOptions): Promise<void> {
+  /**
+   * Returns the scan's `workTime`. While nothing changes in a healthy cluster, the pinset is read only once per grace
+   * period, for the daily checks.
+   */
+  async #scanPinset (options: AbortOptions): Promise<number> {
     const view = this.#view
     const at = this.#host.monotonic()
     const layout = this.#layout()
@@ -255,13 +259,13 @@ export class Reconciler {
       isQuiet && this.#findings !== undefined && this.#idle?.inputs === inputs && at - this.#idle.at < this.timing.grace
     ) {
       this.#findings = { ...this.#findings, scannedAt: this.#host.clock.now() }
-      return
+      return 0
     }
     const mayRebalance = (pin: PinJson): boolean => this.#rebalance && isMovable(pin, layout, this.#sizes.weightOf(pin))
     const sizes = this.#sizes.scan(this.#rebalance && this.#idle?.inputs !== inputs, mayRebalance, options)
     const lost: PinJson[] = []
     let lostCount = 0
-    const { findings, backlog } = await this.#scanner.scan({
+    const { findings, backlog, workTime } = await this.#scanner.scan({
       ...options,
       requests: this.#host,
       prepare: sizes.visit,
@@ -284,6 +288,7 @@ export class Reconciler {
     this.#backlog = [...this.#located, ...backlog]
     this.#waiting = []
     this.#checking = []
+    return workTime
   }
 
   /** Checks the unfinished transfers, and queues the pins of those that have ended. */

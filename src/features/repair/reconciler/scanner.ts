@@ -50,6 +50,8 @@ export interface ScanResult {
   readonly findings: Findings
   /** The CIDs that probably need a write, most urgent first. */
   readonly backlog: string[]
+  /** The duration of the scan in ms, without its long waits. */
+  readonly workTime: number
 }
 
 /** The maximum size of the backlog: as many pins as can be written between two scans. */
@@ -60,6 +62,11 @@ const checkBatch = 5000
 const slots = 288
 /** The maximum number of offline holders that are listed for a pin. A pin with factor -1 can have thousands. */
 const maxListedHolders = 100
+/**
+ * If a chunk of the pinset, or the end of a scan, takes this many ms, it has waited for a peer or an IPFS node. That time
+ * must not lengthen the rest after the scan, because a holder that hangs would delay the scan that reports it.
+ */
+const longWait = 2000
 const never = formatGoTime(undefined)
 
 function slotOf (cid: string): number {
@@ -187,8 +194,15 @@ export class Scanner {
     let pins = 0
     let total = 0
     const roots: PinJson[] = []
+    let [workTime, stepStart] = [0, started]
+    const endStep = (): void => {
+      const duration = this.#host.monotonic() - stepStart
+      if (duration < longWait) workTime += duration
+      stepStart += duration
+    }
     observer?.begin(view)
     for await (const chunk of this.#host.pins(options)) {
+      endStep()
       await prepare?.(chunk)
       for (const pin of chunk) {
         if (!needsReplicas(pin, now)) {
@@ -234,6 +248,7 @@ export class Scanner {
     const withLoads = (peers: Iterable<string>): ReadonlyMap<string, number> =>
       new Map(Array.from(peers, (peer) => [peer, loads.get(peer) ?? 0]))
     const [offline, draining] = [withLoads(view.offline()), withLoads(view.draining)]
+    endStep()
     return {
       findings: {
         scannedAt: this.#host.clock.now(),
@@ -248,7 +263,8 @@ export class Scanner {
         draining,
         ...isOutdated && { isOutdated }
       },
-      backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
+      backlog: [...new Set(queues.flat())].slice(0, maxBacklog),
+      workTime
     }
   }
 

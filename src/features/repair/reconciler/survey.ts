@@ -76,7 +76,8 @@ export class Survey {
 
   /**
    * Returns the findings, or undefined if most servers refuse this peer's requests. A holder that goes down or comes
-   * back always causes a new scan. Other changes are ignored until the findings are `maxAge` ms old.
+   * back causes a new scan, once the rest after the last one has ended. Other changes are ignored until the findings are
+   * `maxAge` ms old.
    */
   async findings (maxAge: number): Promise<Findings | undefined> {
     const last = this.#idleResult()
@@ -155,16 +156,13 @@ export class Survey {
       && known !== undefined && known.overdue === known.counts.under_replicated
       && (requests === undefined || started - last.scannedAt < this.#timing.grace)
       && (table === undefined || (table === this.#filled && table.isSettled))
-    const scanStart = host.monotonic()
-    let findings: Findings | undefined
-    if (isSame) findings = { ...known, ...requests && { scannedAt: host.clock.now() } }
-    else if (!isRefused || table !== undefined) {
-      findings = (await this.#scanner.scan({ ...options, requests, isRoutine, observer: table })).findings
-    }
+    const pollTime = host.monotonic() - started
+    const scan = isSame || (isRefused && table === undefined)
+      ? undefined
+      : await this.#scanner.scan({ ...options, requests, isRoutine, observer: table })
     if (this.#table === table) this.#filled = table
-    const endedAt = host.monotonic()
     return {
-      findings,
+      findings: isSame ? { ...known, ...requests && { scannedAt: host.clock.now() } } : scan?.findings,
       isRefused,
       isRoutine: isSame ? last.isRoutine : isRoutine,
       inputs: inputsOf(),
@@ -172,9 +170,9 @@ export class Survey {
       changes,
       polledAt,
       scannedAt: isSame ? last.scannedAt : started,
-      endedAt,
-      pollTime: scanStart - started,
-      scanTime: endedAt - scanStart
+      endedAt: host.monotonic(),
+      pollTime,
+      scanTime: scan?.workTime ?? 0
     }
   }
 

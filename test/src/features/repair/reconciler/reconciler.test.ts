@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import type { PinReplication, ReplicationState } from '../../../../../src/features/repair/reconciler/report.ts'
+import { responseTimeout } from '../../../../../src/network/rpc/rpc.ts'
 import { Cluster } from '../../../../runs/repair/simulator/cluster.ts'
 import { day, hour, minute } from '../../../../runs/repair/simulator/world.ts'
 import { pinJson } from './fixtures.ts'
@@ -45,6 +46,18 @@ it('an 8-minute reboot copies nothing', async () => {
   cluster.start(cluster.peer('e'))
   await cluster.run(hour)
   expect(cluster.writes).toEqual([])
+})
+
+it('does not rest for the time that it has waited for the holders of a new pin', async () => {
+  const cluster = await start('de')
+  const { reconciler } = cluster.peer('a')
+  cluster.pin(cluster.peer('a'), 'c0', 1, 1, ['d'])
+  const before = cluster.now += 2 * minute
+  cluster.onResponse = () => void (cluster.now += responseTimeout)
+  reconciler?.requestScan()
+  await reconciler?.tick()
+  expect(cluster.now).toBeGreaterThan(before)
+  expect(reconciler?.requestScan()).toBe(true)
 })
 
 it.for([['cde', 60], ['de', 10]] as const)(
