@@ -284,7 +284,10 @@ test('joins a bootstrap peer whose every handshake takes longer than dial_peer_t
   const alpha = await start('alpha', { port })
   const proxy = createServer((near) => {
     near.on('error', () => {})
-    setTimeout(() => pipeline(near, connect(port, '127.0.0.1'), near, () => {}), 400)
+    setTimeout(() => {
+      // `pipeline` throws if the dialer has already reset the connection.
+      if (!near.destroyed) pipeline(near, connect(port, '127.0.0.1'), near, () => {})
+    }, 400)
   }).listen(proxyPort, '127.0.0.1')
   onTestFinished(() => void proxy.close())
   await once(proxy, 'listening')
