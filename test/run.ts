@@ -9,6 +9,7 @@ import { usesBuild } from './runner/inputs.ts'
 import { empty, type Outcome, summarize } from './runner/outcome.ts'
 import { PassedSuites } from './runner/passed-suites.ts'
 import { runPlaywright } from './runner/playwright.ts'
+import { repeat } from './runner/repeat.ts'
 import { select, type Selected, usage } from './runner/selection.ts'
 import { Sources } from './runner/sources.ts'
 import { filesOf, root, stages } from './runner/suites.ts'
@@ -82,11 +83,13 @@ async function main (args: readonly string[]): Promise<boolean> {
   }
   // Throws before the first test if a required prerequisite is missing.
   has(...required())
-  const { selected, explanation, isFiltered, isResumed } = select(args)
+  const { selected, explanation, isFiltered, isResumed, rounds } = select(args)
   for (const line of explanation) print(line)
   const sources = new Sources(root)
   if (selected.some(({ suite, files = filesOf(suite) }) => usesBuild(sources, suite, files))) ensureBuilt()
-  const outcomes = await runStages(selected, isResumed ? resumeSuite : runSuite)
+  const run = async (some: readonly Selected[]): Promise<readonly Outcome[]> =>
+    await runStages(some, isResumed ? resumeSuite : runSuite)
+  const outcomes = await (rounds === undefined ? run(selected) : repeat(selected, { rounds, run, print }))
   reportTimes(root, outcomes.flatMap(({ times }) => times))
   return summarize(outcomes, isFiltered)
 }

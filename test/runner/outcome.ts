@@ -30,6 +30,8 @@ export const empty: Outcome = {
   success: true
 }
 
+export const hasFailed = ({ success, failed }: Outcome): boolean => !success || failed > 0
+
 /** Returns the tests that were skipped although no prerequisite is missing. TEST_REQUIRES forbids these skips. */
 export const forbiddenSkips = (names: readonly string[]): readonly string[] =>
   required().length === 0 ? [] : names.filter((name) => missingIn(name).length === 0)

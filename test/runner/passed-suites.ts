@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { metPrerequisites } from '../prerequisites.ts'
 import { inputsOf } from './inputs.ts'
-import { forbiddenSkips, type Outcome } from './outcome.ts'
+import { forbiddenSkips, hasFailed, type Outcome } from './outcome.ts'
 import { isProduct, Sources } from './sources.ts'
 import { filesOf, type Suite } from './suites.ts'
 
@@ -56,7 +56,7 @@ export class PassedSuites {
 
   /** Stores the outcome of a suite if it has passed, and if it still has the fingerprint that it had at its start. */
   record (suite: Suite, fingerprint: string, outcome: Outcome): void {
-    const hasPassed = outcome.success && outcome.failed === 0 && forbiddenSkips(outcome.skippedNames).length === 0
+    const hasPassed = !hasFailed(outcome) && forbiddenSkips(outcome.skippedNames).length === 0
     if (!hasPassed || this.fingerprintOf(suite) !== fingerprint) return
     this.#write(suite, { fingerprint, outcome, endedAt: new Date().toISOString() })
   }

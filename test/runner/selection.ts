@@ -27,6 +27,7 @@ export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
   PATH                 run the test files whose path contains this, each in the first suite that has it
   --tier TIER          run this tier and those before it (default: quick; with --changed, ci; with a PATH, all)
   --suite NAME,…       run these suites
+  --repeat N           run the selected tests N times while every core is busy, and stop after a round that fails
   --resume             skip the suites that have passed in an earlier run with --resume on the same inputs
   -t, --title PATTERN  run the tests whose title matches
   -u, --update         rewrite snapshots and generated files
@@ -44,6 +45,7 @@ const options = {
   changed: { type: 'boolean' },
   tier: { type: 'string' },
   suite: { type: 'string', multiple: true },
+  repeat: { type: 'string' },
   resume: { type: 'boolean' },
   title: { type: 'string', short: 't' },
   update: { type: 'boolean', short: 'u' }
@@ -136,6 +138,20 @@ export interface Selection {
   /** True if only some tests of each file run. */
   readonly isFiltered: boolean
   readonly isResumed: boolean
+  /** The value of `--repeat`. */
+  readonly rounds: number | undefined
+}
+
+function roundsOf ({ repeat, resume }: Values, chosen: readonly Chosen[]): number | undefined {
+  if (repeat === undefined) return undefined
+  if (!/^[1-9]\d{0,5}$/.test(repeat)) {
+    throw new Error(`--repeat takes a number of rounds from 1 to 999999, not "${repeat}". For example: --repeat 10`)
+  }
+  if (resume === true) throw new Error('Use either --repeat or --resume, which would skip the suites that have passed.')
+  if (chosen.every(({ suite }) => suite.runner === 'npm')) {
+    throw new Error('--repeat repeats only test files, and the selected suites have none.')
+  }
+  return Number(repeat)
 }
 
 function choose (values: Values, positionals: readonly string[]): ReturnType<typeof withChange> {
@@ -172,6 +188,7 @@ export function select (args: readonly string[]): Selection {
   }
   const { chosen, explanation } = choose(values, positionals)
   const selected = chosen.map((each) => ({ ...each, flags: flagsFor(each.suite) }))
+  const rounds = roundsOf(values, chosen)
   const isResumed = values.resume === true
   if (
     isResumed
@@ -183,6 +200,7 @@ export function select (args: readonly string[]): Selection {
     selected,
     explanation: isResumed ? [resumeNotice] : explanation,
     isFiltered: values.title !== undefined,
-    isResumed
+    isResumed,
+    rounds
   }
 }

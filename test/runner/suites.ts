@@ -80,7 +80,7 @@ const withProcesses = [
   'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
   'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network,stalls}',
   'node/observations/{log-secrets,metrics-endpoint,tracing}',
-  'node/project/{api-examples,bundles,prerequisites,readme}',
+  'node/project/{api-examples,bundles,prerequisites,readme,repeat}',
   'node/store/{crdt-durability,level-store}'
 ]
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */

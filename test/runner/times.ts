@@ -60,7 +60,9 @@ export function reportTimes (root: string, times: readonly FileTime[]): void {
   const table = (rows: readonly FileTime[]): string =>
     [['wall s', 'CPU s', 'file'], ...rows.map(({ wall, cpu, file }) => [wall.toFixed(1), cpu?.toFixed(1), file])]
       .map(([wall = '', cpu = '-', file]) => `${wall.padStart(7)}${cpu.padStart(8)}  ${file}\n`).join('')
-  const sorted = times.toSorted((a, b) => longest(b) - longest(a))
+  // A file that ran several times is listed with its longest run.
+  const byFile = Map.groupBy(times.toSorted((a, b) => longest(b) - longest(a)), ({ file }) => file)
+  const sorted = [...byFile.values()].flatMap((runs) => runs.slice(0, 1))
   mkdirSync(dirname(join(root, reportFile)), { recursive: true })
   writeFileSync(join(root, reportFile), table(sorted))
   const shown = sorted.slice(0, shownFiles).filter((time) => longest(time) >= shownFrom)

@@ -68,6 +68,21 @@ test('--resume takes only whole suites', () => {
   }
 })
 
+test('--repeat takes any selection that has test files, but not --resume', () => {
+  expect(select([]).rounds).toBeUndefined()
+  expect(select(['--repeat', '5', 'tab-and-tab'])).toMatchObject({ ...select(['tab-and-tab']), rounds: 5 })
+  expect(select(['--suite=lint,unit', '--repeat=1']).rounds).toBe(1)
+  expect(() => select(['--repeat=2', '--suite=lint'])).toThrow('repeats only test files')
+  expect(() => select(['--repeat=2', '--resume'])).toThrow('either --repeat or --resume')
+})
+
+test.for(['0', '-1', '1.5', '1e3', '0x10', '', 'Infinity', '1000000', 'test/src'])(
+  '--repeat=%s is an error',
+  (value) => {
+    expect(() => select([`--repeat=${value}`])).toThrow('takes a number of rounds')
+  }
+)
+
 test.for(
   [
     ['--tier=fast', 'no tier "fast"'],
