@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 
-export const lastRelease = { version: '0.5.0', commit: '8cb7f28a1eaf5156a9f35320094e73ea5f29a6b3' } as const
+export const lastRelease = { version: '0.6.0', commit: '585f0ad51a0c0a190ab76145021184b0ce1c5119' } as const
 
 const root = join(import.meta.dirname, '..')
 const cache = join(root, 'node_modules/.cache/releases')

@@ -3,7 +3,7 @@
 /** The Go IPFS Cluster version whose wire format, API and files this peer implements. */
 export const referenceVersion = '1.1.6'
 /** The pinswarm version. A test checks that it matches package.json. */
-export const ownVersion = '0.6.0'
+export const ownVersion = '0.7.0'
 /** The version that the command-line programs and `/version` report. */
 export const version = `${referenceVersion}+pinswarm.${ownVersion}`
 /**
