@@ -13,11 +13,10 @@
  *
  * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.
  */
-import { spawnSync } from 'node:child_process'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
-import { basename, delimiter, dirname, join, normalize } from 'node:path'
+import { basename, delimiter, dirname, join } from 'node:path'
 import { chromium } from 'playwright'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
@@ -26,13 +25,16 @@ import { buildHeliaApp, checkHeliaModules, runHeliaApp } from './helia-app.ts'
 import { joinLinkOf } from './join-link.ts'
 import { oldestNode } from './oldest-node.ts'
 import { checkContents } from './package-contents.ts'
+import { checkDeclarations } from './package-declarations.ts'
 import {
   checkInstallation,
   command,
   gitUrl,
   install,
   installAsDocumented,
+  manifestOf,
   pack,
+  packageOf,
   programs,
   refuseGlobalFromGit
 } from './packed.ts'
@@ -41,54 +43,6 @@ import { smokeTest } from './smoke.ts'
 
 const root = join(import.meta.dirname, '..')
 const folder = await mkdtemp(join(tmpdir(), 'pinswarm-package-'))
-
-const consumerSource = `
-import { createReadStream } from 'node:fs'
-import { Readable } from 'node:stream'
-import { createNodePeer } from 'pinswarm/node'
-import type { NodePeer } from 'pinswarm/node'
-import { ClusterClient } from 'pinswarm/client'
-import { createWebPeer } from 'pinswarm/web'
-import * as core from 'pinswarm'
-
-type IsAny<T> = 0 extends 1 & T ? true : false
-export const known: { node: IsAny<typeof createNodePeer>, peer: IsAny<NodePeer>, client: IsAny<ClusterClient>, web: IsAny<Awaited<ReturnType<typeof createWebPeer>>>, core: IsAny<typeof core> } =
-  { node: false, peer: false, client: false, web: false, core: false }
-
-export async function names (client: ClusterClient): Promise<string[]> {
-  const found: string[] = []
-  for await (const pin of client.pins()) found.push(pin.name + String(pin.cid))
-  return found
-}
-export async function streams (client: ClusterClient, peer: NodePeer, response: Response): Promise<void> {
-  const file = createReadStream('a')
-  for (const content of [file, Readable.toWeb(file), response.body, process.stdin, client.cat('cid')]) {
-    for (const target of [client, peer, await createWebPeer()]) {
-      target.add(content)
-      target.add([{ kind: 'file', path: 'a', content }])
-      await target.names.publish('a', content)
-      await target.names.update('a', () => content)
-    }
-    await peer.put(content)
-  }
-  // @ts-expect-error a stream of numbers is no content
-  await peer.put(new ReadableStream<number>())
-}
-export const start = async (path: string): Promise<NodePeer> => await createNodePeer({ folder: path })
-// @ts-expect-error the folder is a path
-export const wrong = createNodePeer({ folder: 7 })
-`
-
-const packageOf = (specifier: string): string =>
-  specifier.split('/').slice(0, specifier.startsWith('@') ? 2 : 1).join('/')
-
-interface Installed {
-  readonly dependencies: Readonly<Record<string, string>>
-  readonly optionalDependencies: Readonly<Record<string, string>>
-  readonly exports: Readonly<Record<string, { readonly types?: string }>>
-}
-const manifestOf = async (installed: string): Promise<Installed> =>
-  JSON.parse(await readFile(join(installed, 'package.json'), 'utf8')) as Installed
 
 /**
  * Returns the imported packages that are not pinned to an exact version. multiformats is exempt: only with a version
@@ -107,61 +61,6 @@ async function untested (consumer: string): Promise<readonly string[]> {
   }
   if (!imported.delete('multiformats')) throw new Error('failed to find the imports in the built code')
   return [...imported].filter((name) => !/^\d/.test({ ...dependencies, ...optionalDependencies }[name] ?? ''))
-}
-
-/**
- * Returns the packages that the public type declarations import, directly or indirectly, but that are missing from
- * `dependencies`.
- */
-async function missingTypes (consumer: string): Promise<readonly string[]> {
-  const installed = join(consumer, 'node_modules/pinswarm')
-  const { dependencies, exports } = await manifestOf(installed)
-  const reached = Object.values(exports).flatMap(({ types }) => types ?? [])
-  const missing = new Set<string>()
-  for (const file of reached) {
-    // The examples in comments have imports too.
-    const text = (await readFile(join(installed, file), 'utf8')).replaceAll(/\/\*\*[^]*?\*\//g, '')
-    for (const [, from = ''] of text.matchAll(/(?:from |import\()['"]([^'"]+)/g)) {
-      const own = from.startsWith('.') ? normalize(join(dirname(file), from.replace(/\.js$/, '.d.ts'))) : undefined
-      const name = packageOf(from)
-      if (own === undefined && !from.startsWith('node:') && !Object.hasOwn(dependencies, name)) {
-        missing.add(`${name}, in ${file}`)
-      }
-      if (own !== undefined && !reached.includes(own)) reached.push(own)
-    }
-  }
-  if (reached.length < 20) throw new Error('failed to find the type declarations of the entry points')
-  return [...missing]
-}
-
-async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Promise<void> {
-  await writeFile(join(consumer, 'use.ts'), consumerSource)
-  await writeFile(
-    join(consumer, 'tsconfig.json'),
-    JSON.stringify({
-      compilerOptions: {
-        module,
-        target: 'es2024',
-        strict: true,
-        noEmit: true,
-        skipLibCheck: true,
-        types: ['node'],
-        typeRoots: [join(root, 'node_modules/@types')],
-        lib: ['ES2024', 'DOM', 'DOM.Iterable', 'ESNext.Disposable']
-      },
-      files: ['use.ts']
-    })
-  )
-  const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json']
-  command(process.execPath, tsc, consumer)
-  // Check the declarations themselves too, but ignore the errors in those of other packages.
-  const { status, stdout, stderr } = spawnSync(process.execPath, [...tsc, '--skipLibCheck', 'false'], {
-    cwd: consumer,
-    encoding: 'utf8'
-  })
-  if (status !== 0 && !/ error TS\d+:/.test(stdout)) throw new Error(`tsc failed without a result: ${stdout}${stderr}`)
-  const errors = stdout.split('\n').filter((line) => line.startsWith('node_modules/pinswarm/dist/'))
-  if (errors.length > 0) throw new Error(`the type declarations have errors:\n${errors.join('\n')}`)
 }
 
 /** Runs the Helia example against a daemon from the same installation. */
@@ -233,8 +132,6 @@ async function checkTarball (): Promise<void> {
   )
 
   const consumer = await install(folder, tarball)
-  const missing = await missingTypes(consumer)
-  if (missing.length > 0) throw new Error(`declarations need packages that are not installed: ${missing.join('; ')}`)
   const loose = await untested(consumer)
   if (loose.length > 0) {
     throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
@@ -242,7 +139,7 @@ async function checkTarball (): Promise<void> {
   const oldest = oldestNode()
   for (const node of [process.execPath, oldest]) checkInstallation(consumer, node)
   await checkContents(consumer)
-  for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
+  await checkDeclarations(consumer)
   await checkHeliaApp(consumer)
   await smokeTest('npm start --', root)
   await installAsDocumented('README.md', prefix, root)

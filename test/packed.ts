@@ -20,6 +20,18 @@ export function command (name: string, args: readonly string[], cwd: string): st
   return result.stdout
 }
 
+/** Returns the name of the package that an import specifier refers to. */
+export const packageOf = (specifier: string): string =>
+  specifier.split('/').slice(0, specifier.startsWith('@') ? 2 : 1).join('/')
+
+interface Installed {
+  readonly dependencies: Readonly<Record<string, string>>
+  readonly optionalDependencies: Readonly<Record<string, string>>
+  readonly exports: Readonly<Record<string, { readonly types?: string }>>
+}
+export const manifestOf = async (installed: string): Promise<Installed> =>
+  JSON.parse(await readFile(join(installed, 'package.json'), 'utf8')) as Installed
+
 export interface Packed {
   readonly tarball: string
   /** Size of the tarball, in bytes. */

@@ -90,7 +90,7 @@ async function main (args: readonly string[]): Promise<boolean> {
   const run = async (some: readonly Selected[]): Promise<readonly Outcome[]> =>
     await runStages(some, isResumed ? resumeSuite : runSuite)
   const outcomes = await (rounds === undefined ? run(selected) : repeat(selected, { rounds, run, print }))
-  reportTimes(root, outcomes.flatMap(({ times }) => times))
+  reportTimes(root, outcomes.flatMap(({ times }) => times), print)
   return summarize(outcomes, isFiltered)
 }
 

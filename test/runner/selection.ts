@@ -22,8 +22,8 @@ const namesIn = (tier: string): string =>
 
 export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
 
-  --changed [BASE]     check types and lint, and run the tests for the changes since the commit BASE
-                       (default: the uncommitted changes, or else the last commit)
+  --changed [BASE]     check types, lint and the published declarations, and run the tests for the changes
+                       since the commit BASE (default: the uncommitted changes, or else the last commit)
   PATH                 run the test files whose path contains this, each in the first suite that has it
   --tier TIER          run this tier and those before it (default: quick; with --changed, ci; with a PATH, all)
   --suite NAME,…       run these suites
@@ -33,7 +33,7 @@ export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
   -u, --update         rewrite snapshots and generated files
   ARGUMENT             pass this to vitest or Playwright
 
-The tiers and their suites:
+The tiers and their suites, in the order in which they start:
 ${tiers.map((tier) => `  ${tier.padEnd(7)}${namesIn(tier)}`).join('\n')}
 `
 

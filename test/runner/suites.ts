@@ -80,7 +80,7 @@ const withProcesses = [
   'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
   'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network,stalls}',
   'node/observations/{log-secrets,metrics-endpoint,tracing}',
-  'node/project/{api-examples,bundles,prerequisites,readme,repeat}',
+  'node/project/{api-examples,bundles,declarations,prerequisites,readme,repeat}',
   'node/store/{crdt-durability,level-store}'
 ]
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
@@ -152,14 +152,15 @@ const vitest = { runner: 'vitest' } as const
 const inChromium = { ...vitest, browser: 'chromium', sharesModules: true } as const
 const playwright = { runner: 'playwright', browser: 'chromium' } as const
 const code = ['**/*.{ts,tsx,mjs}']
-const publicApi = ['{src,node,web}/{index,public-types}.ts', 'src/api/{client.ts,definitions}', 'test/public-api']
+/** Any module of the product can contribute a type to the published declarations. */
+const declared = ['{src,node,web}/**/*.ts']
 const sharedWithGo = ['src/{api/json,base/encoding/{go,msgpack},model/pin,network/{monitor,rpc,transport},pinset}']
 const documents = ['docs/**', '*.md']
 const ofPackage = { ...check, program: 'test/package.ts', alsoReads: documents }
 const ofSystem = { ...vitest, tier: 'all', alsoReads: documents } as const
 
-/** The suites whose servers time out under load, and the checks, which run at the lowest priority. */
-const withShortTimers: readonly Suite[] = [
+/** The checks that take only seconds. */
+const checks: readonly Suite[] = [
   { ...check, name: 'types', tier: 'ci', script: ['types'], alsoReads: code, runsAfterChangeTo: code },
   { ...check, name: 'lint', tier: 'ci', script: ['lint'], alsoReads: code, runsAfterChangeTo: code },
   {
@@ -168,19 +169,38 @@ const withShortTimers: readonly Suite[] = [
     tier: 'ci',
     script: ['api'],
     alsoReads: ['test/public-api/*'],
-    runsAfterChangeTo: publicApi
+    runsAfterChangeTo: [...declared, 'test/public-api']
   },
-  { ...ofPackage, name: 'package', tier: 'ci', script: ['check:package'] },
-  { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'] },
-  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
-  { ...vitest, name: 'many-members', tier: 'ci', include: ['crowd/*'], alsoReads: ['test/crowd/**'] }
+  {
+    ...check,
+    name: 'declarations',
+    tier: 'ci',
+    script: ['check:declarations'],
+    program: 'test/declarations.ts',
+    runsAfterChangeTo: declared
+  }
 ]
 
-/** The other suites of CI. `servers` often waits for its daemons, so the busy suites take turns beside it. */
+/**
+ * `servers` often waits for its daemons, so the other suites take turns beside it. The cheap ones come first, so that
+ * their failures show early. The last ones use all cores, so that none is idle at the end of the stage.
+ */
 const overlapping: readonly Suite[] = [
   { ...vitest, name: 'timers', tier: 'ci', include: ['network/timers'], inBackground: true },
   { ...vitest, name: 'servers', tier: 'ci', include: withServers },
-  { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'] },
+  {
+    ...vitest,
+    name: 'project',
+    tier: 'quick',
+    include: ofWholeProject,
+    alsoReads: ['**'],
+    runsAfterChangeTo: ['**'],
+    sharesModules: true
+  },
+  { ...vitest, name: 'oldest-node', tier: 'ci', include: ['e2e/servers/two-peers'], usesOldestNode: true },
+  { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
+  // This simulation replaces the global timers, so it cannot share a process with other tests.
+  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: [...simulations, ...slow] },
   {
     ...vitest,
     name: 'unit',
@@ -206,6 +226,7 @@ const overlapping: readonly Suite[] = [
     exclude: withServers,
     sharesModules: true
   },
+  { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'] },
   { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
   { ...vitest, name: 'simulations', tier: 'ci', include: simulations },
   {
@@ -214,20 +235,15 @@ const overlapping: readonly Suite[] = [
     tier: 'ci',
     include: ['web/**/*', ...core],
     exclude: process.env['ALL_IN_CHROMIUM'] === '1' ? [] : portable
-  },
-  // This simulation replaces the global timers, so it cannot share a process with other tests.
-  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: [...simulations, ...slow] },
-  {
-    ...vitest,
-    name: 'project',
-    tier: 'quick',
-    include: ofWholeProject,
-    alsoReads: ['**'],
-    runsAfterChangeTo: ['**'],
-    sharesModules: true
-  },
-  { ...vitest, name: 'oldest-node', tier: 'ci', include: ['e2e/servers/two-peers'], usesOldestNode: true },
-  { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks }
+  }
+]
+
+/** The suites whose servers time out under load, and the package check, which runs at the lowest priority. */
+const withShortTimers: readonly Suite[] = [
+  { ...ofPackage, name: 'package', tier: 'ci', script: ['check:package'] },
+  { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'] },
+  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
+  { ...vitest, name: 'many-members', tier: 'ci', include: ['crowd/*'], alsoReads: ['test/crowd/**'] }
 ]
 
 /** The suites beyond CI that leave some CPU time to others. */
@@ -272,8 +288,9 @@ const alone: readonly Suite[] = [
 
 /** A stage begins when the one before it has ended. */
 export const stages: readonly Stage[] = [
-  { atOnce: 1, suites: withShortTimers },
+  { atOnce: 1, suites: checks },
   { atOnce: 2, suites: overlapping },
+  { atOnce: 1, suites: withShortTimers },
   { atOnce: 1, suites: beyondCi },
   { atOnce: 1, suites: alone }
 ]

@@ -54,7 +54,7 @@ const shownFiles = 15
 const shownFrom = 10
 
 /** Saves the times of all files in the repository at `root`, and prints the longest ones. */
-export function reportTimes (root: string, times: readonly FileTime[]): void {
+export function reportTimes (root: string, times: readonly FileTime[], print: (text: string) => void): void {
   if (times.length === 0) return
   const longest = ({ wall, cpu = 0 }: FileTime): number => Math.max(wall, cpu)
   const table = (rows: readonly FileTime[]): string =>
@@ -66,5 +66,5 @@ export function reportTimes (root: string, times: readonly FileTime[]): void {
   mkdirSync(dirname(join(root, reportFile)), { recursive: true })
   writeFileSync(join(root, reportFile), table(sorted))
   const shown = sorted.slice(0, shownFiles).filter((time) => longest(time) >= shownFrom)
-  if (shown.length > 0) process.stdout.write(`The longest test files (${reportFile} has all):\n${table(shown)}`)
+  if (shown.length > 0) print(`The longest test files (${reportFile} has all):\n${table(shown).trimEnd()}`)
 }

@@ -34,11 +34,18 @@ test('the table of promises covers every folder of the product, and names none t
 
 test('a product file selects the tests that import it, and the process tests of its folder', () => {
   const { wholeSuites, files, builds, printed } = selectionFor('src/features/repair/scrub/scrub.ts')
-  expect([wholeSuites, builds]).toEqual([['types', 'lint', 'project'], true])
+  expect([wholeSuites, builds]).toEqual([['types', 'lint', 'api', 'declarations', 'project'], true])
   // The second one imports the file only through other modules.
   for (const name of ['e2e/servers/scrub', 'node/stored/stored']) expect(files).toContain(`test/${name}.test.ts`)
   for (const name of ['e2e/servers/links', 'src/api/multipart']) expect(files).not.toContain(`test/${name}.test.ts`)
   expect(printed).toMatch(/folder of src\S+scrub.ts: .*e2e\/servers\/scrub.*left out: .*one-year/s)
+})
+
+test('the declarations are checked after a change to a module that only types refer to, or to their check', () => {
+  for (const file of ['src/pinset/consensus/consensus.ts', 'node/node-peer.ts', 'test/package-declarations.ts']) {
+    expect(selectionFor(file).wholeSuites, file).toContain('declarations')
+  }
+  expect(selectionFor('docs/raft.md').wholeSuites).not.toContain('declarations')
 })
 
 test('a command selects the tests beside it, although they only run the built program', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readPromises, withoutSuffix } from '../../runner/promises.ts'
 import { select } from '../../runner/selection.ts'
-import { filesOf, findFiles, longest, root, suites, suitesOf } from '../../runner/suites.ts'
+import { filesOf, findFiles, longest, root, stages, suites, suitesOf } from '../../runner/suites.ts'
 
 test('every test file belongs to a tier', () => {
   const assigned = new Set(suites.flatMap((suite) => filesOf(suite)))
@@ -41,10 +41,21 @@ test('every promise in the manual has tests, and CI runs them', () => {
 const namesFor = (...args: string[]): string[] => select(args).selected.map(({ suite }) => suite.name)
 
 test('each tier includes the tiers before it', () => {
-  expect(namesFor()).toEqual(['unit', 'content', 'project'])
+  expect(namesFor()).toEqual(['project', 'content', 'unit'])
   expect(namesFor('--tier=ci')).toEqual(expect.arrayContaining(['unit', 'timers', 'lint']))
   expect(namesFor('--tier=ci')).not.toContain('firefox')
   expect(namesFor('--tier', 'all')).toHaveLength(suites.length)
+})
+
+test('CI starts with its cheap suites, beside only those that mostly wait', () => {
+  expect(namesFor('--tier=ci').filter((name) => name !== 'timers' && name !== 'servers').slice(0, 9))
+    .toEqual(['types', 'lint', 'api', 'declarations', 'project', 'oldest-node', 'mocks', 'content', 'unit'])
+})
+
+test.for(['one-year', 'damage', 'many-members'])('only checks of the lowest priority run beside %s', (name) => {
+  const stage = stages.find((each) => each.suites.some((suite) => suite.name === name))
+  expect(stage?.atOnce).toBe(1)
+  expect(stage?.suites.filter(({ inBackground, runner }) => inBackground === true && runner !== 'npm')).toEqual([])
 })
 
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
@@ -58,7 +69,7 @@ test('a path selects files of any tier, each in one suite, and the options go to
       ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]
     ])
   expect(namesFor('--suite=chromium', 'test/src/network/join')).toEqual(['chromium'])
-  expect(namesFor('--suite=unit,content', '--suite=mocks')).toEqual(['unit', 'content', 'mocks'])
+  expect(namesFor('--suite=unit,content', '--suite=mocks')).toEqual(['mocks', 'content', 'unit'])
 })
 
 test('--resume takes only whole suites', () => {
