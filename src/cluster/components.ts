@@ -92,6 +92,8 @@ export interface PinEditorComponents extends PeerContext {
     counted: readonly PeerId[],
     ranking?: Pick<AllocationRequest, 'fitOf' | 'affinity'>
   ) => readonly PeerId[]
+  /** Waits briefly if fewer than `count` peers can take a pin only because metrics have not arrived. @internal */
+  readonly awaitMetrics?: ((count: number, options: AbortOptions) => Promise<void>) | undefined
   /** Returns what an upload needs to allocate peers and to send them blocks. */
   readonly upload?: (() => PeerAdderComponents) | undefined
   /** Returns true if pins may be allocated to the peer. */

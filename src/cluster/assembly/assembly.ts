@@ -2,6 +2,7 @@
  * Creates the services that every peer has, such as the pin tracker, RPC and background tasks, and defines the order in
  * which they start. Platform-specific components are passed in by `node/compose.ts` or `web/compose.ts`.
  */
+import type { PeerId } from '@libp2p/interface'
 import type { ComponentLogger, Startable } from '../../base/component.ts'
 import { silentLogger, systemClock } from '../../base/component.ts'
 import { InvalidConfigError } from '../../base/errors.ts'
@@ -43,6 +44,7 @@ import { PeersService } from '../members/peers.ts'
 import { PinLookup } from '../pin-lookup.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
+import { MetricsWait } from '../pins/metrics-wait.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
 import { ClusterScale } from '../scale.ts'
 import { StatusService } from '../status/status.ts'
@@ -109,8 +111,12 @@ export function assemblePeer<Replication extends ReplicationService> (
 
   const events = new ClusterEmitter()
   const kuboFeeder = connector.properties.needsFeed ? new KuboFeeder({ ...context, feed: connector.feed }) : undefined
+  const discovery = options.lightPeer === undefined || addressBook === undefined
+    ? undefined
+    : new PeerDiscovery(context, addressBook)
   const members = new Members({
     ...context,
+    locate: discovery?.locate.bind(discovery),
     store: components.store,
     onChange: (member) => {
       events.emit('member:changed', member)
@@ -119,8 +125,17 @@ export function assemblePeer<Replication extends ReplicationService> (
   const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))
   const heads = isCrdt(consensus) ? new HeadsQuery({ ...context, consensus }) : undefined
   const acceptance = new Acceptance({ ...context, store: components.store })
+  const isEligible = (peer: PeerId): boolean => pipeline.allocation.isEligible(peer)
+  const metricsWait = new MetricsWait({
+    ...context,
+    members,
+    isEligible,
+    isConnecting: () => connection.state === 'connecting'
+  })
   const pipeline: PinPipeline = new PinPipeline({
     ...context,
+    members,
+    metricsWait,
     replicas: holders,
     deferred,
     draining: () => drains?.draining() ?? new Set(),
@@ -140,8 +155,9 @@ export function assemblePeer<Replication extends ReplicationService> (
     guards,
     minimumOfAll: () => replication?.minimumOfAll,
     upload,
+    awaitMetrics: metricsWait.until.bind(metricsWait),
     place: (pin, current, full, ranking) => pipeline.allocation.allocate(pin, { current, full, ...ranking }),
-    isEligible: (peer) => pipeline.allocation.isEligible(peer)
+    isEligible
   })
   if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent }, editor.handlers)
   const status = new StatusService(context)
@@ -153,9 +169,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       connection.dialed()
       heads?.dialed()
     },
-    discovery: options.lightPeer === undefined || addressBook === undefined
-      ? undefined
-      : new PeerDiscovery(context, addressBook),
+    discovery,
     informers: components.informers.map((factory) =>
       factory({
         connector,
@@ -227,6 +241,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       { start: async () => await editor?.start(), stop: async () => {} },
       peerEvents({ context, background, events }),
       background,
+      onStop(async () => await metricsWait.stop()),
       ...deferred === undefined ? [] : [deferredCommits({ ...context, deferred, pipeline, acceptance })],
       ...replication === undefined ? [] : [replication]
     ]
@@ -340,12 +355,12 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, monitor, clock, options, lookup, scale, consensus: { log } }: PeerContext,
+  { self, rpc, connector, monitor, clock, options, lookup, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   members: Members,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
-): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'probe' | 'refuseOffline'> => ({
+): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'prepareChoice' | 'refuseOffline'> => ({
   self,
   rpc,
   connector,
@@ -355,7 +370,7 @@ const adderComponents = (
     return options.replicationFactorMin
   },
   allocate: pipeline.allocateNew.bind(pipeline),
-  probe: () => scale.isLarge ? async (peer) => await members.probe(peer) : undefined,
+  prepareChoice: pipeline.prepareChoice.bind(pipeline),
   refuseOffline: members.refuseOffline.bind(members),
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),

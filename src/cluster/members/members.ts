@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
-import { within } from '../../base/async/signals.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText, every, monotonicTime, timeSince } from '../../base/component.ts'
 import type { Store, StoreOperation } from '../../base/store/store.ts'
@@ -14,15 +14,14 @@ import type { Pin } from '../../model/pin/pin.ts'
 import { keptPinTypes } from '../../model/pin/pin.ts'
 import type { Metric } from '../../network/monitor/metric.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
-import { DialError } from '../../network/transport/errors.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import type { ClusterScale } from '../scale.ts'
 import type { Member } from '../types.ts'
 import { agreeingPeers, clockLead } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
-import { isOnline, isTab } from './peer-profile.ts'
-import { Probes } from './probes.ts'
+import { isConnected, isOnline, isTab } from './peer-profile.ts'
+import { Probes, type ProbesComponents } from './probes.ts'
 
 interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
@@ -40,6 +39,7 @@ interface KnownMember extends Member {
 
 export type MembersComponents =
   & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+  & Pick<ProbesComponents, 'locate'>
   & {
     /** @internal */
     readonly scale: ClusterScale,
@@ -58,8 +58,8 @@ const pollsPerLoad = 60
 const awaitedPings = 3
 /** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
 const reconnectGrace = 2_000
-/** Time in ms for which an upload waits for a connection to a peer that is known to be offline. */
-const offlineDialTimeout = 2_000
+/** Time in ms after a peer's arrival within which all its metrics are due. They are published every 15 s. */
+export const newcomerTime = 20_000
 /** Time in ms after which an unresponsive server is forgotten, unless it is permanent or pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
 /** A server that was seen for less than this many ms is probably a script with an embedded peer, and will not return. */
@@ -80,6 +80,9 @@ export class Members {
   /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
   readonly #probes: Probes
+  /** The monotonic time at which each peer last connected or came online. */
+  readonly #arrivedAt = new LruMap<string, number>(maxPeers)
+  #startedAt = Infinity
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
   #isLoaded = false
@@ -136,27 +139,53 @@ export class Members {
     return this.#removed.get(id)?.name
   }
 
-  /**
-   * Rejects with DialError if a peer is unresponsive or removed, and does not connect quickly. A full dial of a dead
-   * machine can take tens of seconds. It continues in the background, so a later call succeeds if the peer is only slow.
-   */
-  async refuseOffline (peer: PeerId, options: AbortOptions): Promise<void> {
-    const { clock, transport } = this.#components
+  /** Returns true if a peer is unresponsive or removed, or has recently failed a probe. */
+  #isOffline (peer: PeerId): boolean {
     const key = peer.toString()
-    if (this.#known.get(key)?.state !== 'silent' && !this.#removed.has(key)) return
-    try {
-      await within(clock, offlineDialTimeout, options, async (limited) => await transport.connect(peer, limited))
-    } catch (cause) {
-      options.signal?.throwIfAborted()
-      throw cause instanceof Error && cause.name === 'TimeoutError'
-        ? new DialError(`could not dial ${key}: the machine is offline`, { cause })
-        : cause
-    }
+    return this.#known.get(key)?.state === 'silent' || this.#removed.has(key) || this.#probes.hasFailed(peer)
+  }
+
+  /** Connects to the destination of an upload. Rejects with DialError, and does so early if it is known to be offline. */
+  async refuseOffline (peer: PeerId, options: AbortOptions): Promise<void> {
+    const { self, transport } = this.#components
+    if (peer.equals(self) || isConnected(transport, peer)) return
+    await this.#probes.connect(peer, this.#isOffline(peer), options)
+  }
+
+  /**
+   * Returns whether an upload can reach a peer, or undefined if only `contact` can tell. In a large cluster, a connection
+   * is not enough, because the metrics of a machine that has lost power outlive it.
+   */
+  knownReachability (peer: PeerId): boolean | undefined {
+    const { self, transport, scale } = this.#components
+    if (peer.equals(self) || (!scale.isLarge && isConnected(transport, peer))) return true
+    return this.#probes.hasFailed(peer) ? false : undefined
+  }
+
+  /** Returns true if an upload can reach a peer. Contacts the peer unless that is known. */
+  async contact (peer: PeerId, options: AbortOptions): Promise<boolean> {
+    const known = this.knownReachability(peer)
+    if (known !== undefined) return known
+    if (this.#components.scale.isLarge) return await this.#probe(peer, options)
+    // A failure does not change the member's state, because a peer that cannot be dialed from here may be online.
+    if (!this.#isOffline(peer)) return await this.#probes.probe(peer, options)
+    const isReached = await this.refuseOffline(peer, options).then(() => true, () => false)
+    options.signal?.throwIfAborted()
+    return isReached
+  }
+
+  /** Returns true if an online or connected peer arrived so recently that some of its metrics may still be due. */
+  isNewcomer (peer: PeerId): boolean {
+    const { self, monitor, clock } = this.#components
+    const key = peer.toString()
+    const isUnlisted = peer.equals(self) ? !this.#arrivedAt.has(key) : this.#known.get(key)?.state !== 'present'
+    if (isUnlisted && isOnline(monitor, peer) && !this.isOverLimit) return true
+    return monotonicTime(clock) - (this.#arrivedAt.get(key) ?? this.#startedAt) < newcomerTime
   }
 
   /**
    * Returns the IDs of the disconnected peers that do not respond, or whose connection has just closed, and of
-   * those that have failed a probe since their last ping. Their metrics may still be valid.
+   * those that have recently failed a probe. Their metrics may still be valid.
    */
   unreachable (): ReadonlySet<string> {
     const ids = new Set(this.#leaving)
@@ -184,6 +213,7 @@ export class Members {
   /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
+    this.#startedAt = monotonicTime(clock)
     const onError = (error: unknown): void => {
       log.warn('failed to update the list of peers:', errorText(error))
     }
@@ -217,14 +247,20 @@ export class Members {
     const since = clock.now()
     await clock.sleep(reconnectGrace, options)
     const member = this.#known.get(peer.toString())
-    if (member?.state !== 'present' || transport.connectedPeers().some((other) => other.equals(peer))) return
+    if (member?.state !== 'present' || isConnected(transport, peer)) return
     if (await this.#probes.responds(peer, options)) return
     this.#missed(peer.toString(), { ...member, since })
     await this.#save(options)
   }
 
-  /** Called when a peer connects. In a large cluster, no ping follows that would show that the peer is back. */
+  /** Called when a peer connects. */
   connected (peer: PeerId): void {
+    this.#arrivedAt.set(peer.toString(), monotonicTime(this.#components.clock))
+    this.#reached(peer)
+  }
+
+  /** Records that a peer responds. In a large cluster, no ping follows that would show that the peer is back. */
+  #reached (peer: PeerId): void {
     const { monitor, scale } = this.#components
     const key = peer.toString()
     const member = this.#known.get(key)
@@ -234,11 +270,11 @@ export class Members {
     }
   }
 
-  /** Returns true if a peer responds to a call. Otherwise it counts as unreachable until it pings or connects. */
-  async probe (peer: PeerId, options: AbortOptions = {}): Promise<boolean> {
+  /** Returns true if a peer responds to a call. Otherwise it counts as unreachable for a while. */
+  async #probe (peer: PeerId, options: AbortOptions): Promise<boolean> {
     const [key, since] = [peer.toString(), this.#components.clock.now()]
     if (await this.#probes.probe(peer, options)) {
-      this.connected(peer)
+      this.#reached(peer)
       return true
     }
     const member = this.#known.get(key)
@@ -260,7 +296,7 @@ export class Members {
     const { monitor, scale } = this.#components
     const doubtful = [...scale.isLarge ? this.#known.values() : []]
       .filter(({ id, state }) => state === 'silent' && isOnline(monitor, id))
-    await forEachConcurrently(doubtful, concurrentProbes, async ({ id }) => void await this.probe(id, options))
+    await forEachConcurrently(doubtful, concurrentProbes, async ({ id }) => void await this.#probe(id, options))
   }
 
   /**
@@ -289,12 +325,14 @@ export class Members {
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
+      if (peer.equals(self) && !this.#arrivedAt.has(key)) this.#arrivedAt.set(key, monotonicTime(clock))
       // Skip this peer's own ping, and any ping that arrived before its sender was found to be unresponsive.
       const silent = before?.state === 'silent' ? before : this.#removed.get(key)
       if (peer.equals(self) || (silent !== undefined && silent.since >= at && silent.since <= now)) continue
       pinged.add(key)
       this.#removed.delete(key)
       if (before?.state === 'present' && before.ping === metric) continue
+      if (before?.state !== 'present') this.#arrivedAt.set(key, monotonicTime(clock))
       const ping = monitor.latestPing(peer)
       this.#put(key, {
         ping: metric,

@@ -61,6 +61,17 @@ export class PeerDiscovery {
     }))
   }
 
+  /** Looks up and stores the addresses of a peer. Returns true if there are any. */
+  async locate (peer: PeerId, options: AbortOptions): Promise<boolean> {
+    const addresses = await this.#lookUp(
+      this.#components.transport.connectedPeers(),
+      new Set([peer.toString()]),
+      options
+    )
+    await this.#book.remember(addresses)
+    return addresses.length > 0
+  }
+
   /**
    * Returns the live servers that this peer is not connected to, or only the main hubs in a large cluster. Also resets
    * the dial backoff of every peer that is not in the result.

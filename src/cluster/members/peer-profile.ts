@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Metric, PingValue } from '../../network/monitor/metric.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'
+import type { Transport } from '../../network/transport/transport.ts'
 
 export interface PeerProfile {
   /**
@@ -48,6 +49,9 @@ export const validMetric = (monitor: ValidMetrics, name: string, peer: PeerId): 
 
 export const isOnline = (monitor: ValidMetrics, peer: PeerId): boolean =>
   validMetric(monitor, 'ping', peer) !== undefined
+
+export const isConnected = (transport: Pick<Transport, 'connectedPeers'>, peer: PeerId): boolean =>
+  transport.connectedPeers().some((other) => other.equals(peer))
 
 /** Returns the online peers that are not known to be browser tabs. */
 export const onlineServers = (monitor: Pick<Monitor, 'latestPing' | 'latestValid'>): readonly PeerId[] =>

@@ -12,6 +12,7 @@ import {
 } from '../../base/errors.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { AddedPinOptions, PinCallOptions } from '../../content/adder/adder.ts'
+import type { ChoosePeers } from '../../content/adder/components.ts'
 import { recordKey } from '../../content/versions/syntax.ts'
 import { guardVersion, versionRefusal } from '../../content/versions/version-guard.ts'
 import type { ResolveOptions } from '../../model/blocks/connector.ts'
@@ -22,12 +23,15 @@ import { isEverywhere, pinWith } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import type { ChangeOptions } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
+import type { Members } from '../members/members.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import type { DeferredAdds } from './deferred-adds.ts'
+import type { MetricsWait } from './metrics-wait.ts'
 import { invalidPin, preparePin } from './pin-rules.ts'
 import { mergedPin, RepeatedAdd, type RepeatedAddComponents, union } from './repeated-add.ts'
+import { choosingResponsive } from './responsive-holders.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
@@ -38,6 +42,8 @@ interface Components
     Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
+  readonly members: Pick<Members, 'knownReachability' | 'contact'>
+  readonly metricsWait: Pick<MetricsWait, 'until' | 'hasCandidates'>
   /** Keeps the adds that cannot look up their CID. Only a tab has it. */
   readonly deferred: DeferredAdds | undefined
   /**
@@ -92,8 +98,9 @@ export class PinPipeline {
     const earlier = givenKeep && deferred?.get(given.cid)
     const requested = earlier && givenKeep ? mergedPin(given, earlier.requested, givenKeep) : given
     const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
-    // Query the holders before reading the existing pin. They may take seconds to respond, and the pin could change in
-    // that time.
+    // Wait for metrics and query the holders before reading the existing pin. Both may take seconds, and the pin could
+    // change in that time.
+    await this.#awaitMetrics(requested, abort)
     const { intact = [], wasLost = false } = keep === undefined
       ? {}
       : await this.#repeated.copies(requested, delivery, abort)
@@ -120,9 +127,25 @@ export class PinPipeline {
     return pin
   }
 
+  /** Waits for the metrics that a pin needs, unless it has its holders already. They count even if they are full. */
+  async #awaitMetrics ({ cid, type, allocations, replicationFactorMin }: Pin, abort: AbortOptions): Promise<void> {
+    const { metricsWait, options, consensus: { log } } = this.#components
+    const min = replicationFactorMin || options.replicationFactorMin
+    if (type === 'meta-pin' || allocations.length > 0 || metricsWait.hasCandidates(min)) return
+    if (min > ((await log.pinset.get(cid, abort))?.allocations.length ?? 0)) await metricsWait.until(min, abort)
+  }
+
   #nameOf (peer: PeerId): string {
     const { peerName = '' } = this.#components.monitor.latestPing(peer) ?? {}
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
+  }
+
+  /** Waits for the metrics that an upload needs, and returns a function like `choose` that replaces silent peers. */
+  async prepareChoice (options: Partial<PinOptions>, choose: ChoosePeers, abort: AbortOptions): Promise<ChoosePeers> {
+    this.#refuseFollower()
+    const pin = this.#prepare(pinWith(unknownCid, options), undefined)
+    await this.#components.metricsWait.until(pin.replicationFactorMin, abort)
+    return choosingResponsive(this.#components, pin, choose, abort)
   }
 
   /**

@@ -26,11 +26,13 @@ export interface AdderComponents {
     | ((options: PinOptions, size: number, choose: ChoosePeers, upload?: AbortSignal) => Promise<readonly PeerId[]>)
     | undefined
   /**
-   * Returns a function that tests whether a peer responds, if the chosen peers must be tested before an upload. In a
-   * large cluster, the metrics of a dead machine stay valid for minutes.
+   * Waits for the metrics that the choice of holders needs. Returns a function like `choose` that also contacts the
+   * chosen peers and replaces the silent ones, because the metrics of a dead machine stay valid for a while.
    * @internal
    */
-  readonly probe?: (() => ((peer: PeerId) => Promise<boolean>) | undefined) | undefined
+  readonly prepareChoice?:
+    | ((pin: PinOptions, choose: ChoosePeers, options: AbortOptions) => Promise<ChoosePeers>)
+    | undefined
   /** Rejects early if a destination is known to be offline, so that the upload does not wait for it. @internal */
   readonly refuseOffline?: ((peer: PeerId, options: AbortOptions) => Promise<void>) | undefined
   /** The minimum replication factor of pins that set none. @default -1 */

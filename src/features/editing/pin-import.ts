@@ -8,7 +8,6 @@ import { requireSynced } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
-import { choosingResponsive } from '../../content/adder/sinks/responsive-peers.ts'
 import { streamTo } from '../../content/adder/sinks/sink.ts'
 import { hasPbLinks, inlineBlock } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
@@ -107,10 +106,13 @@ async function deliver (
   const transfer = new AbortController()
   const unlink = abortWith(transfer, signal)
   try {
-    const allocate = await components.placement.allocatorFor(existing ?? pin, { signal }) ?? upload.allocate
-    const choose = choosingResponsive(upload, chooser(allocate, existing ?? pin))
+    const allocate = async (wanted: Pin): Promise<readonly PeerId[]> => {
+      const plain = chooser(await components.placement.allocatorFor(wanted, { signal }) ?? upload.allocate, wanted)
+      const choose = await upload.prepareChoice?.(wanted, plain, { signal }) ?? plain
+      return await (upload.reserve?.(wanted, size, choose, transfer.signal) ?? choose())
+    }
     const peers = existing === undefined || isEverywhere(existing)
-      ? await (upload.reserve?.(existing ?? pin, size, choose, transfer.signal) ?? choose())
+      ? await allocate(existing ?? pin)
       : existing.allocations
     const streamer = streamTo(peers, upload, transfer.signal)
     try {

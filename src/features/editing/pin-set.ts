@@ -78,8 +78,12 @@ class EditRequest {
         )
       )
     )
-    const shrinking = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
-      .flatMap(({ before, after }) => losesHolders(before, after) ? before : [])
+    const planned = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
+    const { replicationFactorMin: min = 0 } = this.#edit
+    if (planned.some(({ before }) => before.allocations.length < min)) {
+      await this.#components.awaitMetrics?.(min, { signal })
+    }
+    const shrinking = planned.flatMap(({ before, after }) => losesHolders(before, after) ? before : [])
     const confirmed = await this.#holders.confirmed(shrinking, { signal })
     await this.#holders.loadVersions(plans.flatMap((plan) => 'changes' in plan ? plan.root : []), { signal })
     const written = await Promise.all(plans.map(async (plan): Promise<Plan | EditResult> => {

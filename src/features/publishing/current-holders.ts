@@ -1,12 +1,10 @@
 /** Asks the holders of the current version whether a new version can build on their copies. */
-import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../base/async/backoff.ts'
-import { abortWith, within } from '../../base/async/signals.ts'
+import { abortWith } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { monotonicTime } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
-import { onlinePeers } from '../../cluster/members/peer-profile.ts'
 import { isAllocatedTo, type Pin } from '../../model/pin/pin.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 
@@ -15,8 +13,6 @@ import { timedCall } from '../../network/rpc/timed-call.ts'
  * idle request.
  */
 const maxWait = 30_000
-/** In ms. */
-const connectTimeout = 10_000
 
 /** Returns true as soon as one online server reports the pin as pinned. */
 export async function isHeld (components: PeerContext, pin: Pin, { signal }: AbortOptions): Promise<boolean> {
@@ -37,20 +33,4 @@ export async function isHeld (components: PeerContext, pin: Pin, { signal }: Abo
   unlink()
   signal?.throwIfAborted()
   return found.signal.aborted
-}
-
-/** Returns the IDs of the holders that cannot be dialed although their last ping is still valid. */
-export async function unreachableHolders (
-  { self, monitor, transport, clock }: PeerContext,
-  holders: readonly PeerId[],
-  abort: AbortOptions
-): Promise<ReadonlySet<string>> {
-  const online = new Set(onlinePeers(monitor).map(String))
-  const dialed = holders.filter((peer) => !peer.equals(self) && online.has(peer.toString()))
-  const results = await Promise.allSettled(
-    dialed.map(async (peer) =>
-      await within(clock, connectTimeout, abort, async (limited) => await transport.connect(peer, limited))
-    )
-  )
-  return new Set(dialed.filter((_, index) => results[index]?.status === 'rejected').map(String))
 }

@@ -21,12 +21,12 @@ import type {
 } from '../../content/versions/names.ts'
 import { encodeRecord, versionBlocks, versionOf } from '../../content/versions/record.ts'
 import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
-import { fit, type FitOf } from '../../model/pin/fit.ts'
+import { fit } from '../../model/pin/fit.ts'
 import { keptOptions } from '../../model/pin/kept-options.ts'
 import { defaultPinOptions, isAllocatedTo, type Pin, type PinOptions, pinWith } from '../../model/pin/pin.ts'
 import { shareKey } from '../../model/pin/sharing.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
-import { isHeld, unreachableHolders } from './current-holders.ts'
+import { isHeld } from './current-holders.ts'
 import { importFolder, importSingleFile } from './import-content.ts'
 import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
@@ -66,8 +66,6 @@ export class Publication {
     return this.#sink.put(block, size)
   }
   readonly #check: SharedContentCheck | undefined
-  /** The IDs of the current holders that cannot be reached. They are the last choice for the new version. */
-  #unreachable: ReadonlySet<string> = new Set()
   /** True if the content includes blocks of the base version that were not sent again. */
   #reliesOnBase = false
 
@@ -82,11 +80,10 @@ export class Publication {
     this.#base = base
     this.#check = request.share === true ? new SharedContentCheck(name, hidden) : undefined
     this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
-    // Prefer the current holders while they have space, because versions can share blocks only on the same peer.
-    const allocate: AdderComponents['allocate'] = (options, spaceOf) => {
-      const fitOf: FitOf = (peer) => this.#unreachable.has(peer.toString()) ? fit.tooSmall : spaceOf?.(peer) ?? fit.free
+    // Prefer the current holders while they respond and have space, because versions can share blocks only on the same peer.
+    const allocate: AdderComponents['allocate'] = (options, fitOf) => {
       const userAllocations =
-        base?.pin.allocations.filter((peer) => components.isEligible(peer) && fitOf(peer) < fit.short)
+        base?.pin.allocations.filter((peer) => components.isEligible(peer) && (fitOf?.(peer) ?? fit.free) < fit.short)
           ?? []
       return upload.allocate({ ...options, userAllocations }, fitOf)
     }
@@ -96,7 +93,6 @@ export class Publication {
   /** Sends the content to the holders of the new version. */
   async store (source: NameSource): Promise<Linked> {
     const { signal } = this.#request
-    this.#unreachable = await unreachableHolders(this.#components, this.#base?.pin.allocations ?? [], { signal })
     if (source.kind === 'path') return await this.#storePath(source.path)
     const entries = abortableEntries(source.entries, signal)
     if (source.kind === 'file') return await importSingleFile(entries, this.#put, this.#request)

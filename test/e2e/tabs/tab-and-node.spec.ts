@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { untilCandidates } from '../../candidates.ts'
 import { idOf } from '../../processes.ts'
 import { ctl, expect, joinTab, statusesOf, test } from '../support/fixtures.ts'
 
@@ -82,19 +83,30 @@ test(
   }
 )
 
-test('a tab joins over webrtc-direct and sends content', { tag: '@firefox' }, async ({ browser, cluster, tabs }) => {
-  const node = await cluster.peer('node', {
-    env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0,/ip4/127.0.0.1/udp/0/webrtc-direct' }
-  })
-  const page = await tabs.open(browser)
-  await joinTab(page, { join: await cluster.link([node], { only: /\/webrtc-direct\// }) })
-  const { id } = await idOf(node)
-  const cid = await page.evaluate(async () =>
-    await lab.addBytes('direct.bin', Uint8Array.from({ length: 600_000 }, (_, index) => index % 251))
-  )
-  await expect.poll(async () => await ctl(node, 'pin', 'ls')).toContain(cid)
-  await expect.poll(async () => (await statusesOf(node, cid))[id]).toBe('pinned')
-})
+test(
+  'a tab joins over webrtc-direct, and its first put reaches two servers',
+  { tag: '@firefox' },
+  async ({ browser, cluster, tabs }) => {
+    const node = await cluster.peer('node', {
+      env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0,/ip4/127.0.0.1/udp/0/webrtc-direct' }
+    })
+    const { id, addresses } = await idOf(node)
+    const other = await cluster.peer('other', {}, [
+      '--bootstrap',
+      addresses.filter((each) => each.includes('/tcp/')).join()
+    ])
+    const page = await tabs.open(browser)
+    await untilCandidates(node, 2)
+    // The link names only the first server, and the tab does not wait for its connection.
+    const cid = await page.evaluate(async (join) => {
+      await lab.join({ join })
+      const bytes = Uint8Array.from({ length: 600_000 }, (_, index) => index % 251)
+      return String(await lab.peer.put(bytes, { replicationFactorMin: 2, replicationFactorMax: 2 }))
+    }, await cluster.link([node], { only: /\/webrtc-direct\// }))
+    const holders = { [id]: 'pinned', [(await idOf(other)).id]: 'pinned' }
+    await expect.poll(async () => await statusesOf(node, cid)).toMatchObject(holders)
+  }
+)
 
 test('a tab with the reader role receives pins but cannot unpin', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')

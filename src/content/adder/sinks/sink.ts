@@ -5,10 +5,9 @@ import { laterExpiry } from '../../../model/pin/kept-options.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
 import { isShared } from '../../../model/pin/sharing.ts'
 import type { AddOptions, ExistingPin, KeepOptions } from '../adder.ts'
-import type { AdderComponents } from '../components.ts'
+import type { AdderComponents, ChoosePeers } from '../components.ts'
 import type { PutBlock } from '../directory.ts'
 import { BlockStreamer } from './block-streamer.ts'
-import { choosingResponsive } from './responsive-peers.ts'
 
 /** Accepts blocks in order, one at a time, and commits the pins. */
 export interface BlockSink {
@@ -85,7 +84,9 @@ export async function openStream (
   signal: AbortSignal
 ): Promise<OpenStream> {
   const { self, replicationFactorMin = -1 } = components
-  const choose = choosingResponsive(components, (fitOf) => components.allocate({ ...pin, mode: 'recursive' }, fitOf))
+  const options = { ...pin, mode: 'recursive' } as const
+  const allocate: ChoosePeers = (fitOf) => components.allocate(options, fitOf)
+  const choose = await components.prepareChoice?.(options, allocate, { signal }) ?? allocate
   // Do not tie a shard's reservation to the signal. The signal aborts when the whole add operation ends, which may be
   // long after the shard has been sent.
   const reserved = size === undefined
