@@ -6,11 +6,10 @@ const servers = new Map<string, PeerProcess>()
 
 export const serverCommands = {
   /** Starts the only server of a new cluster, and returns a join link for it. */
-  startServer: async (): Promise<string> => {
+  startServer: async (_context: unknown, secret = randomBytes(32).toString('hex')): Promise<string> => {
     // Loading these modules builds the package, which most runs of vitest do not need.
     const { createPeerProcess } = await import('./processes.ts')
     const { joinLinkOf } = await import('./join-link.ts')
-    const secret = randomBytes(32).toString('hex')
     const server = await createPeerProcess({ name: 'server', secret, ipfs: 'helia' })
     await server.start()
     const link = await joinLinkOf([server])

@@ -6,7 +6,7 @@ import { peerApiContract } from '../contract/peer-api.ts'
 
 declare module 'vitest/browser' {
   interface BrowserCommands {
-    startServer: () => Promise<string>
+    startServer: (secret?: string) => Promise<string>
     stopServer: (link: string) => Promise<void>
   }
 }

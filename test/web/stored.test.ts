@@ -4,29 +4,33 @@
  */
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { commands } from 'vitest/browser'
 import type { Store } from '../../src/base/store/store.ts'
-import { createWebPeer } from '../../web/index.ts'
+import { createWebPeer, type WebPeer } from '../../web/index.ts'
 import type { DatabaseOptions } from '../../web/store/database.ts'
 import { deleteDatabase } from '../../web/store/database.ts'
 import { openIdbStore } from '../../web/store/idb-store.ts'
+import { collect } from '../contract/values.ts'
 import first from './stored/0.1.0.json' with { type: 'json' }
 import second from './stored/0.2.0.json' with { type: 'json' }
 import third from './stored/0.3.0.json' with { type: 'json' }
 import fourth from './stored/0.4.0.json' with { type: 'json' }
 import fifth from './stored/0.5.0.json' with { type: 'json' }
+import sixth from './stored/0.6.0.json' with { type: 'json' }
 import type { Interruption } from './stored/cut-off.ts'
 import type { StoredDatabase } from './stored/databases.ts'
 import { load, valueOf } from './stored/databases.ts'
-import { stored } from './stored/make.ts'
+import { secret, stored } from './stored/make.ts'
 import { formatKey, nextVersion, prefixByte } from './stored/next.ts'
 
-const latest = fifth as unknown as readonly StoredDatabase[]
+const latest = sixth as unknown as readonly StoredDatabase[]
 const released: ReadonlyArray<[version: string, databases: readonly StoredDatabase[]]> = [
   ['0.1.0', first as unknown as readonly StoredDatabase[]],
   ['0.2.0', second as unknown as readonly StoredDatabase[]],
   ['0.3.0', third as unknown as readonly StoredDatabase[]],
   ['0.4.0', fourth as unknown as readonly StoredDatabase[]],
-  ['0.5.0', latest]
+  ['0.5.0', fifth as unknown as readonly StoredDatabase[]],
+  ['0.6.0', latest]
 ]
 const stateOf = (databases: readonly StoredDatabase[]): StoredDatabase => {
   const found = databases.find(({ name }) => name.endsWith('-state'))
@@ -59,14 +63,20 @@ const rewritten = (databases: readonly StoredDatabase[]): ReadonlyMap<string, Ui
     )
   ])
 
-it.each(released)('a peer starts with the data stored by version %s', async (_, databases) => {
+/** Starts a peer on the dumped databases. Without `join`, it uses the stored link, whose server does not exist. */
+async function startPeer (databases: readonly StoredDatabase[], join?: string): Promise<WebPeer> {
   const store = databases.find(({ name }) => name.endsWith('-profile'))?.name.replace(/-profile$/, '') ?? ''
   for (const database of databases) await load(database)
-  const peer = await createWebPeer({ store })
+  const peer = await createWebPeer({ store, join })
   onTestFinished(async () => {
     await peer.leave()
   })
   await peer.start()
+  return peer
+}
+
+it.each(released)('a peer starts with the data stored by version %s', async (_, databases) => {
+  const peer = await startPeer(databases)
   expect((await peer.client.id()).peerName).toBe('red')
   const pins = new Map<string, string>()
   for await (const { cid, name } of peer.client.pins()) pins.set(name, cid.toString())
@@ -76,6 +86,25 @@ it.each(released)('a peer starts with the data stored by version %s', async (_, 
   for await (const part of peer.client.cat(pins.get(stored.name) ?? '')) parts.push(new TextDecoder().decode(part))
   expect(parts.join('')).toBe(stored.text)
 })
+
+it.each(released.slice(5))(
+  'merges the deferred add of version %s into the pin of the cluster',
+  async (_, databases) => {
+    const join = await commands.startServer(secret)
+    onTestFinished(async () => await commands.stopServer(join))
+    const other = await createWebPeer({ store: `test-stored-${crypto.randomUUID()}`, join, askBeforeClose: false })
+    onTestFinished(async () => await other.stop())
+    await other.start()
+    await other.connected()
+    const pin = { name: 'earlier', metadata: { owner: 'ada' } }
+    await collect(other.add([{ kind: 'file', path: 'note.txt', content: new Blob([stored.text]) }], { pin }))
+
+    await startPeer(databases, join)
+    // An add that was part of the tab's history would replace the metadata, or lose its name.
+    await expect.poll(async () => await collect(other.pins({ name: stored.name })))
+      .toMatchObject([{ metadata: pin.metadata }])
+  }
+)
 
 it.each(released)('migrates the data of version %s in batches', async (_, databases) => {
   const batches = vi.fn(async () => {})

@@ -19,7 +19,16 @@ async function expectContent ({ pinswarm }: Machine): Promise<void> {
   expect(await pinswarm(`cat ${paths.join(' ')} large`) === expected).toBe(true)
 }
 
-test.for([['0.1.0', 'packs'], ['0.2.0', 'packs'], ['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files']] as const)(
+test.for(
+  [
+    ['0.1.0', 'packs'],
+    ['0.2.0', 'packs'],
+    ['0.3.0', 'packs'],
+    ['0.4.0', 'files'],
+    ['0.5.0', 'files'],
+    ['0.6.0', 'files']
+  ] as const
+)(
   'keeps the identity and the files of version %s through gc, kill -9 and a conversion to %s',
   async ([version, format]) => {
     const server = await machines.create(version)

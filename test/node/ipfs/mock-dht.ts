@@ -31,11 +31,13 @@ interface Contact {
   readonly encoded: Uint8Array
 }
 
-const addProvider = 2
+const [putValue, getValue, addProvider] = [0, 1, 2]
 
-/** Returns the stream handler of one server. It echoes ADD_PROVIDER. */
+/** Returns the stream handler of one server. It echoes ADD_PROVIDER and PUT_VALUE. */
 function handlerOf (table: readonly Contact[], maxRecords: number): (stream: Stream) => Promise<void> {
   const records = new Map<string, Uint8Array[]>()
+  /** The PUT_VALUE request of each key, which also serves as the response to GET_VALUE. */
+  const values = new Map<string, Uint8Array>()
   const respond = (request: Uint8Array): Uint8Array => {
     let [type, key] = [0, '']
     const providers: Uint8Array[] = []
@@ -44,6 +46,9 @@ function handlerOf (table: readonly Contact[], maxRecords: number): (stream: Str
       if (field === 2) key = positionOf(reader.bytes())
       if (field === 9) providers.push(reader.bytes())
     })
+    if (type === putValue) values.set(key, request)
+    const value = type === putValue || type === getValue ? values.get(key) : undefined
+    if (value !== undefined) return value
     if (type === addProvider) {
       if (records.size < maxRecords) records.set(key, providers)
       return request

@@ -11,10 +11,17 @@ import type { ClusterClient } from '../../../src/api/client.ts'
 
 export interface Release {
   readonly version: string
+  /** The absolute path of its build. */
+  readonly dist: string
   /** The temporary folder that contains the folder of each peer, under the peer's name. */
   readonly root: string
   readonly ClusterClient: typeof ClusterClient
-  readonly start: (name: string, options?: Pick<NodePeerOptions, 'configure'>) => Promise<NodePeer>
+  /** Starts a peer, and waits until it is ready. `onStarted` is called before that wait. */
+  readonly start: (
+    name: string,
+    options?: Pick<NodePeerOptions, 'configure' | 'bootstrap'>,
+    onStarted?: (peer: NodePeer) => void
+  ) => Promise<NodePeer>
   /** Runs `pinswarm` for the peer with this name, and returns its output. */
   readonly pinswarm: (name: string, ...args: string[]) => Promise<string>
   /** Stops all peers, and deletes `root`. */
@@ -32,9 +39,10 @@ export async function loadRelease (environmentOf: (name: string) => Record<strin
   const peers: NodePeer[] = []
   return {
     version,
+    dist: resolve(dist),
     root,
     ClusterClient: client.ClusterClient,
-    start: async (name, options) => {
+    start: async (name, options, onStarted) => {
       const peer = await server.createNodePeer({
         ...options,
         folder: join(root, name),
@@ -42,6 +50,7 @@ export async function loadRelease (environmentOf: (name: string) => Record<strin
       })
       peers.push(peer)
       await peer.start()
+      onStarted?.(peer)
       await peer.ready()
       return peer
     },

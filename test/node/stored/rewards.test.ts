@@ -11,7 +11,7 @@ import { temporaryFolder } from '../temporary-folder.ts'
 import { unpack } from './archives.ts'
 import { apiPorts, optionsFor, restUrl } from './content.ts'
 
-it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0'])(
+it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'])(
   'reproduces the report and payout files of version %s, and keeps its rules',
   async (version) => {
     const folder = await unpack(`rewards-${version}`, await temporaryFolder())

@@ -1,11 +1,15 @@
 /** Opens peer folders with the embedded store that released versions have written (`make.ts`). */
 import { Key } from 'interface-datastore'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
-import { formatOf, recordsFolder } from '../../../node/ipfs/store/layout.ts'
+import { matchesChecksum } from '../../../node/ipfs/packs/checksum.ts'
+import { decodeEntry, entryPrefix } from '../../../node/ipfs/packs/index-values.ts'
+import { formatOf, indexFolder, packsFolder, recordsFolder } from '../../../node/ipfs/store/layout.ts'
 import type { NodePeer } from '../../../node/node-peer.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
+import { prefixRange } from '../../../src/base/store/store.ts'
 import { PinRecords } from '../../../src/content/ipfs/embedded/pins/pin-records.ts'
 import { textOf } from '../../contract/helia.ts'
 import { collect } from '../../contract/values.ts'
@@ -22,7 +26,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   expect(await collect(peer.cluster.recovery?.unclaimed({}) ?? expect.unreachable())).toEqual([])
 }
 
-it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])(
+it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'])(
   'keeps the pins and content of version %s through gc, a restart and both conversions',
   async (version) => {
     const folder = await unpack(version, await temporaryFolder())
@@ -63,7 +67,7 @@ it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])(
   }
 )
 
-it.for([['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files']] as const)(
+it.for([['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files'], ['0.6.0', 'files']] as const)(
   'makes no garbage of version %s unclaimed if the first command converts it to %s',
   async ([version, format]) => {
     const folder = await unpack(version, await temporaryFolder())
@@ -72,3 +76,19 @@ it.for([['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files']] as const)(
     await expectComplete(await start(folder))
   }
 )
+
+it.for(['0.6.0'])('checks the large blocks of version %s with the checksums in its index', async (version) => {
+  const stored = join(await unpack(version, await temporaryFolder()), 'helia')
+  const index = await openLevelStore(indexFolder(stored))
+  const rows = (await collect(index.entries(prefixRange(entryPrefix)))).flat()
+  await index.close()
+  const entries = rows.map(([key, value]) => decodeEntry(key, value) ?? expect.unreachable())
+  const large = entries.filter(({ size }) => size >= 4096)
+  expect(large).toHaveLength(3)
+  for (const { pack, offset, length, size, checksum } of large) {
+    const block = (await readFile(join(packsFolder(stored), `${pack}.car`))).subarray(offset, offset + length).subarray(
+      -size
+    )
+    expect([block, block.with(size - 1, 0xff)].map((bytes) => matchesChecksum(bytes, checksum))).toEqual([true, false])
+  }
+})

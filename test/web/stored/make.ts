@@ -1,17 +1,18 @@
 /**
- * Generates a small storage fixture: an offline peer adds a file, pins and unpins. `save.ts` runs it in a page with
- * the build of a released version.
+ * Generates a small storage fixture: an offline peer adds a file, pins and unpins. Since 0.6.0, the add is deferred.
+ * `save.ts` runs it in a page with the build of a released version.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { createWebPeer, JoinLink } from '../../../web/index.ts'
 import type { StoredDatabase } from './databases.ts'
 import { dump } from './databases.ts'
 
+export const secret = 'a'.repeat(64)
 const join: JoinLink = {
   // Nothing listens on this address.
   addresses: [multiaddr('/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X')],
   clusterName: 'ipfs-cluster',
-  secret: 'a'.repeat(64),
+  secret,
   role: 'member',
   trustedPeers: '*',
   allowLightPeers: false

@@ -6,7 +6,7 @@ import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../../../src/network/join/join-link.ts'
 import { expectContent, pinNames } from '../peers.ts'
 import { hour, lifetime } from './manifest.ts'
-import { clientOf, connect, openArchive, pinswarm, run, startServer, versions } from './open.ts'
+import { clientOf, connect, openArchive, pinswarm, run, startServer, versions, versionsSince060 } from './open.ts'
 
 /** Returns the stored invitation with the current addresses of its issuer. */
 function invitationTo (manager: NodePeer, invitation: string): string {
@@ -62,4 +62,9 @@ describe.for(versions)('the cluster of version %s', (version) => {
     const refused = await run(at('second'), 'service', 'join', '--yes', invitationTo(manager, invitation))
     expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('expired')])
   })
+})
+
+it.for(versionsSince060)('reads the name of the inviting machine from an invitation of version %s', async (version) => {
+  const { invitation } = await openArchive(version)
+  expect(decodeJoinLink(invitation, true)?.inviter).toBe('manager')
 })

@@ -15,9 +15,11 @@ import { start } from '../peers.ts'
 import { editions, login, type Manifest } from './manifest.ts'
 
 /** The releases that have an archive. */
-export const versions = ['0.4.0', '0.5.0']
+export const versions = ['0.4.0', '0.5.0', '0.6.0']
 /** The releases whose archive has checksums in the access files, disk locks and the first pings of members. */
 export const versionsSince050 = versions.slice(1)
+/** The releases whose invitation names the inviting machine. */
+export const versionsSince060 = versions.slice(2)
 
 export interface Archive extends Manifest {
   /** Returns the path of an entry of the extracted archive. */

@@ -5,28 +5,25 @@
  * Usage: unshare --net sh -c 'ip link set lo up && node test/node/stored/standalone/make.ts VERSION PATH/TO/dist'
  */
 import { unixfs } from '@helia/unixfs'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { code as raw } from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { cp, rename, writeFile } from 'node:fs/promises'
-import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import type { NodePeer } from '../../../../node/node-peer.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
-import type { Config } from '../../../../src/config/config.ts'
 import { collect } from '../../../contract/values.ts'
 import { eventually } from '../../../runs/raft/processes.ts'
 import { startMockDht } from '../../ipfs/mock-dht.ts'
 import { add, directoryEntries, file } from '../add.ts'
 import { pack } from '../archives.ts'
 import { anyPort, apiPorts, isPinned, restUrl, smallFiles } from '../content.ts'
+import { onPublicNetwork, requireLoopbackOnly } from '../public-network.ts'
 import { loadRelease } from '../release.ts'
 import { announcedAddress, formats, heartbeat, laterText, type Manifest } from './manifest.ts'
 
-if (Object.keys(networkInterfaces()).join() !== 'lo') {
-  throw new Error('run this script in a network namespace whose only interface is loopback')
-}
+requireLoopbackOnly()
 const { version, root, start, pinswarm, remove } = await loadRelease((name) => ({
   ...apiPorts,
   CLUSTER_PEERNAME: name,
@@ -81,28 +78,12 @@ async function entriesOf (peer: NodePeer, directory: CID): Promise<readonly stri
   return [...folders, ...files.flat()].map(({ cid }) => cid.toString())
 }
 
-function announcing (config: Config, bootstrap: readonly Multiaddr[]): Config {
-  const { ipfsConnector } = config
-  if (ipfsConnector.kind !== 'helia') throw new Error('expected the embedded IPFS node')
-  const helia: typeof ipfsConnector.helia = {
-    ...ipfsConnector.helia,
-    network: 'public',
-    announce: true,
-    announceEntries: true,
-    listenMultiaddress: [multiaddr(anyPort)],
-    announceMultiaddress: [multiaddr(announcedAddress)],
-    bootstrap,
-    delegatedRouters: [],
-    fallbackGateways: []
-  }
-  return { ...config, ipfsConnector: { ...ipfsConnector, helia } }
-}
-
 async function writeAnnouncements (): Promise<Manifest['entries']> {
   const servers = await startMockDht('127.0.0.1', 1)
   try {
     const bootstrap = servers.flatMap((server) => server.getMultiaddrs())
-    const peer = await start('public', { configure: (config) => announcing(config, bootstrap) })
+    const announcing = { announce: true, announceEntries: true, announceMultiaddress: [multiaddr(announcedAddress)] }
+    const peer = await start('public', { configure: (config) => onPublicNetwork(config, bootstrap, announcing) })
     const directory = await add(peer, 'directory', directoryEntries())
     await pinswarm('public', 'share', directory.toString())
     await eventually(async () => {

@@ -6,7 +6,7 @@ import { unpack } from '../archives.ts'
 import type { Manifest } from './manifest.ts'
 
 /** The releases that have an archive. */
-export const versions = ['0.5.0']
+export const versions = ['0.5.0', '0.6.0']
 
 export interface Archive extends Manifest {
   /** Returns the path of an entry of the extracted archive. */
