@@ -102,18 +102,22 @@ async function upgradeCluster (consensus: Consensus, context: TestContext): Prom
     clients.isBusy = true
     await served()
   }
+  const outdated = new Set(servers)
   const upgrade = async (server: Server, reconciler: Server): Promise<void> => {
     expect(await versionOf(server)).toContain(`pinswarm.${lastRelease.version}`)
     await clients.detach(server)
     // An upload may be on its way to the server.
     clients.excused = servers
     await server.stop()
-    clients.excused = []
+    // 0.6.0 keeps choosing a stopped server if its last ping arrives after the connection has closed.
+    outdated.delete(server)
+    clients.excused = [...outdated]
     await Promise.all([scanned(reconciler, [server]), served()])
     server.install(programFolder)
     await server.start()
     expect(await versionOf(server)).toContain(`pinswarm.${ownVersion}`)
     await connected()
+    clients.excused = []
     clients.attach(server)
     await Promise.all([scanned(first), served()])
     for (const each of servers) await expectOriginalAllocations(each, [...clients.files])
