@@ -39,10 +39,10 @@ test.runIf(has('go'))(
     }
     // An upload fails if its holder's connection breaks, so let the uploader notice the closed connection first.
     await collect(client.peers())
-    // The uploads continue beyond the uploader's check of the closed connection.
-    for (let number = 0; number < 20; number++) {
-      await sleep(250)
+    // The uploads continue for as long as the last ping is valid.
+    for (let number = 0; number === 0 || (await client.metrics('ping')).length === 3; number++) {
       expect(await add(`file ${number}`, 2)).toEqual([ours.id, stays.id].toSorted())
+      await sleep(250)
     }
   }
 )
