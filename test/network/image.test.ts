@@ -129,12 +129,6 @@ describe.runIf(has('network', 'buildah'))(`the container image${needs('network',
     const [one = expect.unreachable(), , three = expect.unreachable()] = shells
     expect(await one('id -u')).toBe('1000\n')
     await eventually(async () => expect((await one('pinswarm peers ls')).match(/^12D3/gm)).toHaveLength(3))
-    // A peer is listed as soon as its ping arrives, but it can get copies only once its metrics have arrived too.
-    for (const metric of ['tag:group', 'freespace']) {
-      await eventually(async () =>
-        expect((await one(`pinswarm health metrics ${metric}`)).match(/12D3\w+/g)).toHaveLength(3)
-      )
-    }
     const cid = (await one('echo kept | pinswarm add -Q --wait --copies 3 -')).trim()
     expect((await three(`pinswarm status ${cid}`)).match(/PINNED/g)).toHaveLength(3)
     expect(await three(`pinswarm cat ${cid}`)).toBe('kept\n')

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClusterClient } from '../../src/api/client.ts'
 import { forEachConcurrently } from '../../src/base/async/concurrently.ts'
+import { untilCandidates } from '../candidates.ts'
 import { createPeerProcess, type PeerProcess } from '../processes.ts'
 
 /** The storage limit of each server, by name. The dashboard is that of the first one, and the last one fails. */
@@ -67,9 +68,7 @@ export async function startServers (first: PeerProcess, others: readonly PeerPro
   const client = new ClusterClient({ url: first.base })
   const address = (await client.id()).addresses.map(String).find((each) => !each.includes('/ws')) ?? ''
   await Promise.all(others.map(async (server) => await server.start(['--bootstrap', address])))
-  for (const name of ['freespace', 'tag:group']) {
-    await until(`the ${name} metrics`, async () => (await client.metrics(name)).length > others.length)
-  }
+  await untilCandidates(client, others.length + 1)
 }
 
 /** Adds the generated files, and then every entry of `folder`. A file with one copy goes to the server `fragile`. */

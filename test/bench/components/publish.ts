@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClusterClient } from '../../../src/api/client.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { createPeerProcess, type PeerProcess, run } from '../../processes.ts'
 import { bytesRead, cpuTime, untilIdle } from '../process/proc.ts'
 import { addressOf } from '../servers/kinds.ts'
@@ -98,9 +99,7 @@ try {
     addresses.push(await addressOf(peer.base))
   }
   const client = new ClusterClient({ url: peers[0]?.base })
-  for (const metric of ['ping', 'freespace', 'tag:group']) {
-    while ((await client.metrics(metric)).length < peers.length) await sleep(200)
-  }
+  await untilCandidates(client, peers.length)
   // The cache of `publish` distrusts files that have just changed.
   await sleep(60_000)
   await measure('first publish', publish)

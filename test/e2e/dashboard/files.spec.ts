@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterClient, type UploadEntry } from '../../../src/api/client.ts'
 import { shareKey } from '../../../src/model/pin/sharing.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { idOf } from '../../processes.ts'
 import { expectAccessible, expectInside, goTo, isLive, machineOf, rowOf } from '../support/dashboard.ts'
 import { expect, test } from '../support/fixtures.ts'
@@ -67,9 +68,7 @@ test('changes the copies of a selection, on a server and in a tab, and keeps the
   const { timestamp } = await client.pinGet(cid)
   const address = (await idOf(node)).addresses.find((each) => each.includes('/tcp/') && !each.includes('/ws')) ?? ''
   await cluster.peer('shed', {}, ['--bootstrap', address])
-  for (const metric of ['freespace', 'tag:group']) {
-    await expect.poll(async () => await client.metrics(metric)).toHaveLength(2)
-  }
+  await untilCandidates(client, 2)
   const setCopies = async (minimum: number): Promise<void> => {
     await click(page, 'Copies…')
     await page.getByLabel('Minimum copies').fill(String(minimum))

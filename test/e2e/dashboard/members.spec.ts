@@ -5,6 +5,7 @@
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { fastFailureDetection, idOf } from '../../processes.ts'
 import { addFile, expectAccessible, goTo, isLive, machineOf, rowOf, textFile } from '../support/dashboard.ts'
 import { ctl, expect, joinTab, root, test } from '../support/fixtures.ts'
@@ -75,9 +76,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     userAllocations: [(await idOf(other)).id]
   }
   const client = new ClusterClient({ url: node.base })
-  for (const metric of ['freespace', 'tag:group']) {
-    await expect.poll(async () => await client.metrics(metric)).toHaveLength(2)
-  }
+  await untilCandidates(client, 2)
   for await (const _ of client.add([{ kind: 'file', path: 'only.txt', content: new Blob(['one copy']) }], single)) {
     continue
   }

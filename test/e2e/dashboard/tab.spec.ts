@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { idOf, type PeerProcess } from '../../processes.ts'
 import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
 import { ctl, expect, root, statusesOf, test } from '../support/fixtures.ts'
@@ -60,8 +61,7 @@ test('a phone that joins late sees who invited it, that it is connecting, and th
   const node = await cluster.peer('home-nas')
   const other = await cluster.peer('office-mini', {}, ['--bootstrap', (await idOf(node)).addresses.join()])
   const client = new ClusterClient({ url: node.base })
-  // A server is allocated files only once both metrics have arrived.
-  for (const name of ['freespace', 'tag:group']) await expect.poll(() => client.metrics(name)).toHaveLength(2)
+  await untilCandidates(client, 2)
   const options = { name: 'old.txt', replicationFactorMin: 2, replicationFactorMax: 2 }
   const [added] = await toArray(client.add([{ kind: 'file', path: 'old.txt', content: new Blob(['old']) }], options))
   await other.stop()

@@ -8,6 +8,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { untilCandidates } from '../../candidates.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess, fastFailureDetection } from '../../processes.ts'
 
@@ -85,11 +86,9 @@ beforeAll(async () => {
   await vi.waitFor(async () => {
     for (const each of peers) {
       expect((await text(each, 'peers', 'ls')).match(/Sees 2 other peers/g)).toHaveLength(3)
-      for (const name of ['freespace', 'tag:group']) {
-        expect((await text(each, 'health', 'metrics', name)).trim().split('\n')).toHaveLength(3)
-      }
     }
   }, settings)
+  for (const each of peers) await untilCandidates(each, 3)
 })
 
 afterAll(async () => {

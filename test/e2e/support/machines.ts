@@ -7,6 +7,7 @@ import { ClusterClient } from '../../../src/api/client.ts'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../src/api/definitions/member-list.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
+import { candidatesAt } from '../../candidates.ts'
 import { outputOf } from '../../in-process.ts'
 import { freePort } from '../../ports.ts'
 import { end, programPath, run, runOnTerminal } from '../../processes.ts'
@@ -85,8 +86,7 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
       (await pinswarm(['add -Q --name', file, ...flags, '-'].join(' '), file)).trim(),
     files: async () => (await toArray(client.pins())).map((pin) => pin.name).toSorted(),
     /** Returns the number of machines to which this one can allocate copies. */
-    servers: async () =>
-      Math.min((await client.metrics('freespace')).length, (await client.metrics('tag:group')).length),
+    servers: async () => (await candidatesAt(client)).length,
     roles: async () => {
       const { peers } = await clientOf(memberListApi, client.json).memberList()
       return Object.fromEntries(peers.map((peer) => [peer.name, peer.role]))

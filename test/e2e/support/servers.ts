@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, type TestContext, vi } from 'vitest'
+import { untilCandidates } from '../../candidates.ts'
 import { outputOf } from '../../in-process.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
 import { type Content, copiesOf } from './stored-bytes.ts'
@@ -65,11 +66,7 @@ export const peersWith = async (server: Server, metric: string): Promise<string[
 export async function startServers (first: Server, others: readonly Server[]): Promise<void> {
   const address = `${first.env['CLUSTER_LISTENMULTIADDRESS']?.split(',')[0]}/p2p/${first.id}`
   await Promise.all(others.map(async (server) => await server.start(['--bootstrap', address])))
-  await eventually(async () => {
-    for (const metric of ['ping', 'freespace', 'tag:group']) {
-      expect(await peersWith(first, metric)).toEqual(expect.arrayContaining(others.map(({ id }) => id)))
-    }
-  })
+  await untilCandidates(first, others.map(({ id }) => id))
 }
 
 /** Adds random content. `query` has further options of `/add`. */

@@ -17,13 +17,6 @@ export async function started<T extends DaemonProcess> (daemon: T, args?: readon
   return daemon
 }
 
-/** Waits until the server of `client` can allocate pins to `count` servers, for which it needs two metrics of each. */
-export async function untilServers (client: ClusterClient, count: number): Promise<void> {
-  for (const name of ['freespace', 'tag:group']) {
-    await expect.poll(() => client.metrics(name), eventually).toHaveLength(count)
-  }
-}
-
 export async function startPeer (settings: Omit<PeerSettings, 'secret'>, args?: readonly string[]) {
   const peer = await started(await createPeerProcess({ ...settings, secret }), args)
   const client = new ClusterClient({ url: peer.base })

@@ -10,13 +10,14 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { readConfig } from '../../../src/config/decode.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { isShared } from '../../../src/model/pin/sharing.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { collect } from '../../contract/values.ts'
 import { kuboEnv } from '../../kubo/repository.ts'
 import { type KuboDaemon, startKubo } from '../../node/ipfs/kubo/daemon.ts'
 import { temporaryFolder } from '../../node/temporary-folder.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { end, type PeerProcess, programPath, run } from '../../processes.ts'
-import { eventually, startPeer, untilServers } from './daemons.ts'
+import { eventually, startPeer } from './daemons.ts'
 
 vi.setConfig({ testTimeout: 240_000 })
 
@@ -268,7 +269,7 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
     const bootstrap = ['--bootstrap', String((await peer.client.id()).addresses[0])]
     const other = await startPeer({ name: 'attic', ipfs: 'helia' }, bootstrap)
-    await untilServers(peer.client, 2)
+    await untilCandidates(peer.client, 2)
     await kubo.sh('echo "stored twice" | ipfs add -w --stdin-name file')
     const command = ['import-kubo', '--api', kubo.api.toString(), '--copies', '2']
     expect(await pinswarm(peer, ...command)).toMatchObject({ code: 0 })

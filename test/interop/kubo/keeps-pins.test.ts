@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
+import { untilCandidates } from '../../candidates.ts'
 import { startMockKuboProcess } from '../../kubo/mock-process.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { idOf, type PeerProcess } from '../../processes.ts'
@@ -103,11 +104,7 @@ describe.runIf(has('kubo'))(
         ...await addFiles(kubo, [randomBytes(large * 256)], 'chunker=size-256'),
         ...await addFiles(kubo, Array.from({ length: small }, () => randomBytes(1000)), '')
       ]
-      await vi.waitFor(async () => {
-        for (const name of ['freespace', 'tag:group']) {
-          expect((await get(`/monitor/metrics/${name}`)).match(/"peer"/g)).toHaveLength(2)
-        }
-      }, wait)
+      await untilCandidates(peer, 2)
       await pinAll('first')
       await settled()
       return async () => {
@@ -163,11 +160,7 @@ describe.runIf(has('kubo'))(
       // tests restarted peers.
       await spare.start()
       const { id } = await idOf(spare)
-      await vi.waitFor(async () => {
-        for (const name of ['freespace', 'tag:group']) {
-          expect((await get(`/monitor/metrics/${name}`)).match(/"peer"/g)).toHaveLength(3)
-        }
-      }, wait)
+      await untilCandidates(peer, 3)
       await holder.stop('SIGKILL')
       await vi.waitFor(async () => {
         expect((await get('/allocations')).split('\n').filter((line) => line.includes(id))).toHaveLength(cids.length)

@@ -2,11 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { collect } from '../../contract/values.ts'
 import { runCtlAt } from '../../node/commands/ctl/peer.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { createKubo } from '../programs.ts'
-import { eventually, started, startPeer, untilServers } from './daemons.ts'
+import { eventually, started, startPeer } from './daemons.ts'
 
 describe.runIf(has('kubo'))(`removals${needs('kubo')}`, { timeout: 240_000 }, () => {
   it.each(
@@ -50,7 +51,7 @@ describe.runIf(has('kubo'))(`removals${needs('kubo')}`, { timeout: 240_000 }, ()
     const bootstrap = ['--bootstrap', String((await client.id()).addresses[0])]
     await startPeer({ name: 'two', ipfs: 'helia' }, bootstrap)
     const third = await startPeer({ name: 'three', ipfs: kubo.apiPort }, bootstrap)
-    await untilServers(client, 3)
+    await untilCandidates(client, 3)
     const added = await collect(client.add([{ kind: 'file', path: 'key', content: new Blob([randomBytes(900_000)]) }]))
     const cid = String(added.at(-1)?.cid)
     await client.waitFor(cid, 'pinned')

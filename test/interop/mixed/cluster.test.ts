@@ -7,6 +7,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { untilCandidates } from '../../candidates.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { Member, MixedCluster } from '../members.ts'
 import { closestOf, sides, startMixed, statusOf, wait } from '../members.ts'
@@ -88,13 +89,7 @@ describe.runIf(present).each(
         { name: 'go b', side: 'go', ipfs: 'kubo', storageMax: '30GB', env: group('b') },
         { name: 'our b', side: 'ours', ipfs: last, storageMax: '10GB', env: group('b') }
       ], { transport })
-      await vi.waitFor(async () => {
-        for (const name of ['freespace', 'tag:group']) {
-          for (const member of cluster.members) {
-            expect(JSON.parse(await member.get(`/monitor/metrics/${name}`))).toHaveLength(4)
-          }
-        }
-      }, wait)
+      for (const member of cluster.members) await untilCandidates(member, 4)
       return async () => {
         await cluster.close()
         await rm(folder, { recursive: true, force: true })

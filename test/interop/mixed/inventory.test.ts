@@ -26,12 +26,10 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
     const added = await response.json() as ReadonlyArray<{ readonly name: string, readonly cid: string }>
     return String(added.find(({ name }) => name === 'file')?.cid)
   }
-  for (const name of ['freespace', 'tag:group']) {
-    await expect.poll(async () => await client.metrics(name), wait).toHaveLength(2)
-  }
+  // The first add waits for the Go peer's metrics, without which it would not get the single copy.
+  const sharded = await add(900_000, 'replication=2&shard=true&shard-size=600000')
   const everywhere = await add(1000, '')
   const single = await add(2000, `replication=1&user-allocations=${go.id}`)
-  const sharded = await add(900_000, 'replication=2&shard=true&shard-size=600000')
   expect(await client.pinGet(sharded)).toMatchObject({ type: 'meta-pin' })
   const summary = async (): Promise<readonly string[]> => {
     await client.inventory()

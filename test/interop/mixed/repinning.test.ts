@@ -8,6 +8,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { untilCandidates } from '../../candidates.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { fastFailureDetection } from '../../processes.ts'
 import type { Member, MixedCluster } from '../members.ts'
@@ -47,14 +48,7 @@ describe.runIf(has('go', 'kubo'))(
     /** Creates pins that are each allocated to `victim` and one other peer, then kills and restarts `victim`. */
     const killAndRestart = async (victim: Member): Promise<void> => {
       const others = cluster.members.filter((member) => member !== victim)
-      // Waits until every peer has all metrics, because a peer with a missing metric gets no allocations.
-      await vi.waitFor(async () => {
-        for (const member of cluster.members) {
-          for (const name of ['freespace', 'tag:group']) {
-            expect(JSON.parse(await member.get(`/monitor/metrics/${name}`))).toHaveLength(4)
-          }
-        }
-      }, wait)
+      for (const member of cluster.members) await untilCandidates(member, 4)
       const folder = await mkdtemp(join(tmpdir(), 'pinswarm-repin-'))
       const cids: string[] = []
       for (let i = 0; i < 9; i++) {

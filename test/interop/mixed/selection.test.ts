@@ -4,6 +4,7 @@
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { call, freshCid } from '../../bench/load/load.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { run } from '../../processes.ts'
 import type { MixedCluster } from '../members.ts'
@@ -33,13 +34,7 @@ describe.runIf(has('go'))(
         { name: 'ours', side: 'ours', ipfs: 'stand-in' },
         { name: 'go too', side: 'go', ipfs: 'stand-in' }
       ])
-      await vi.waitFor(async () => {
-        for (const member of cluster.members) {
-          for (const name of ['freespace', 'tag:group']) {
-            expect(JSON.parse(await member.get(`/monitor/metrics/${name}`))).toHaveLength(3)
-          }
-        }
-      }, wait)
+      for (const member of cluster.members) await untilCandidates(member, 3)
       for (let number = 0; number < count; number++) {
         const { base } = cluster.members[number % 3] ?? cluster.member('ours')
         expect(

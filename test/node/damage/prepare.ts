@@ -5,6 +5,7 @@ import { expect, vi } from 'vitest'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { exists, setUpFolder } from '../../../node/folder/setup.ts'
 import { namesIn } from '../../../node/store/level-folder.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { eventually } from '../../runs/raft/processes.ts'
 import { isPinned } from '../stored/content.ts'
 import { type Access, grantAccess, login, removal, rewardsOf } from './access.ts'
@@ -41,11 +42,7 @@ const shortEpochs = {
 /** Waits until the servers are ready, and the payer signs. Without members, its operator must tell it to. */
 export async function untilReady ({ servers, subject, other, setup }: Cluster): Promise<void> {
   await Promise.all(servers.map(async ({ peer }) => await peer.ready()))
-  for (const { peer } of servers) {
-    await eventually(() =>
-      ['freespace', 'tag:group'].every((name) => peer.cluster.metrics(name).length === servers.length)
-    )
-  }
+  for (const { peer } of servers) await untilCandidates(peer.cluster, servers.length)
   if (setup !== 'rewards') return
   if (other === undefined) await rewardsOf(subject).rewardsResume()
   await eventually(async () => {

@@ -16,6 +16,7 @@ import { headlineOf } from '../../../src/api/overview/headline.ts'
 import { stateTexts } from '../../../src/api/overview/phrases.ts'
 import { createPinsvcApi } from '../../../src/api/pinsvc/pinsvc.ts'
 import { fileStates } from '../../../src/features/repair/inventory/report.ts'
+import { untilCandidates } from '../../candidates.ts'
 import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 import { runInProcess, type RunResult } from '../commands/run-in-process.ts'
 import { serveApi } from '../http/serve-api.ts'
@@ -38,12 +39,6 @@ const flat = (text: string): string => text.replaceAll(/\s+/g, ' ')
 async function write (name: string, size = 1000, seed = name): Promise<string> {
   await writeFile(join(root, name), contentOf(seed, size))
   return join(root, name)
-}
-
-async function untilMetrics (count: number): Promise<void> {
-  await until(() => {
-    for (const name of ['freespace', 'tag:group']) expect(a.peer.cluster.metrics(name)).toHaveLength(count)
-  })
 }
 
 /** Runs a command as a person does, and returns its output without line breaks. */
@@ -117,7 +112,7 @@ beforeAll(async () => {
     await server.must(`service join --yes ${invitation}`)
     await server.start()
   }
-  await untilMetrics(3)
+  await untilCandidates(a.peer.cluster, 3)
   for (const version of ['1', '2']) {
     await a.must(`publish --wait --name notes ${await write('notes', 1000, `notes ${version}`)}`)
     await a.must(`publish --wait --name photos --copies 3 ${await write('photos', 1000, `photos ${version}`)}`)
@@ -244,7 +239,7 @@ it('the only copy of a file is lost with that disk', async () => {
 })
 
 it('the lost file is added again', async () => {
-  await untilMetrics(3)
+  await untilCandidates(a.peer.cluster, 3)
   expect(await a.run(`add --wait --allocations ${c.peer.peerId.toString()} ${join(root, 'single')}`))
     .toMatchObject({ code: 0, stderr: 'single had no reachable copy, and is stored again\n' })
   await expectStates(allSafe)
@@ -289,7 +284,7 @@ it('a server is behind, because it cannot write its pinset', async () => {
       await batch.apply(this, args)
     })
   onTestFinished(() => spy.mockRestore())
-  await untilMetrics(3)
+  await untilCandidates(a.peer.cluster, 3)
   await a.must(`add --copies 3 ${await write('recent')}`)
   await until(async () => expect(Object.values(await listed(b))).not.toContain('safe'))
   expect((await onTerminal(b, 'status')).stdout).not.toContain('are safe')

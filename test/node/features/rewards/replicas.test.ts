@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { candidatesIn, candidatesText } from '../../../../src/base/errors.ts'
 import type { Terms } from '../../../../src/features/rewards/policy.ts'
 import { defaultPinOptions, pinWith } from '../../../../src/model/pin/pin.ts'
+import { candidatesAt } from '../../../candidates.ts'
 import { collect, testCid } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
 import { type Member, MemoryCommunity } from '../../../src/features/rewards/in-memory.ts'
@@ -54,11 +55,7 @@ async function open (terms: Partial<Terms> = {}, auditors = ['payer']) {
     }
   }
   const online = async (member: Member): Promise<Member> => {
-    await until(() => {
-      for (const name of ['ping', 'freespace', 'tag:group']) {
-        expect(payer.peer.metrics(name).map(({ peer }) => String(peer))).toContain(member.id)
-      }
-    })
+    await until(async () => expect(await candidatesAt(payer.peer)).toContain(member.id))
     return member
   }
   await online(payer)

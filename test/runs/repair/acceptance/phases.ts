@@ -3,6 +3,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import type { PinJson } from '../../../../src/model/pin/pin-json.ts'
+import { candidatesAt } from '../../../candidates.ts'
 import { raftOf } from '../../raft/processes.ts'
 import { all, type Cluster, isServer, type Kind, linesOf, type Peer, request } from './cluster.ts'
 import type { Content } from './content.ts'
@@ -47,11 +48,9 @@ export async function discovered ({ cluster, observer }: Run): Promise<void> {
   await observer.until(async () => {
     const missing = []
     for (const server of cluster.servers) {
-      for (const metric of ['ping', 'freespace', 'tag:group']) {
-        const text = await request(server, `/monitor/metrics/${metric}`)
-        const unknown = cluster.running.filter(({ id }) => !text.includes(id))
-        missing.push(...unknown.map(({ name }) => `${server.name} has no ${metric} metric of ${name}`))
-      }
+      const candidates = await candidatesAt(server)
+      const unknown = cluster.running.filter(({ id }) => !candidates.includes(id))
+      missing.push(...unknown.map(({ name }) => `${server.name} lacks metrics of ${name}`))
     }
     return missing
   })

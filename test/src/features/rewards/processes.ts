@@ -9,6 +9,7 @@ import { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import type { Terms } from '../../../../src/features/rewards/policy.ts'
 import type { EpochJson } from '../../../../src/features/rewards/views.ts'
+import { untilCandidates } from '../../../candidates.ts'
 import { type Member, type MemberSettings, type MixedCluster, output, startMixed } from '../../../interop/members.ts'
 import type { PeerProcess } from '../../../processes.ts'
 import { eventually } from '../../../runs/raft/processes.ts'
@@ -143,12 +144,7 @@ export async function startCommunity (
     }
     const ids = owners.map(({ name }) => cluster.member(name).id)
     // A peer without metrics would be replaced by another one.
-    await eventually(async () => {
-      const metrics = await Promise.all(
-        ['freespace', 'tag:group'].map(async (name) => await payer.ctl('health', 'metrics', name))
-      )
-      return metrics.every((text) => ids.every((id) => text.includes(id)))
-    })
+    await untilCandidates(payer, ids)
     let size = 0
     for (const holders of isShared ? [ids] : ids.map((id) => [id])) {
       size = await eventually(async () => await addFor(payer, holders, chunk))
