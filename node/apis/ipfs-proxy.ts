@@ -10,6 +10,7 @@ import { InvalidConfigError } from '../../src/base/errors.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { IpfsProxyConfig } from '../../src/config/sections/ipfs-proxy.ts'
 import { kuboAuthHeader } from '../../src/content/ipfs/kubo/auth.ts'
+import { type PeerConnector, peerConnector } from '../../src/content/ipfs/peer-connector.ts'
 import type { IpfsConnector } from '../../src/model/blocks/connector.ts'
 import type { Forwarder, Upstream } from '../http/forward.ts'
 import { createForwarder } from '../http/forward.ts'
@@ -50,6 +51,22 @@ const withAuth = (forward: Forwarder['forward'], authorization: string | undefin
     )
   }
 
+/** Wraps `forward` to tell the connector for how long kubo may store blocks for a request. */
+const announced =
+  (forward: Forwarder['forward'], connector: PeerConnector): Forwarder['forward'] => async (request) => {
+    const { headers, signal } = request
+    const end = await connector.beginDirectRequest(headers.get('content-type')?.startsWith('multipart/') === true)
+    const ended = (): void => {
+      signal.removeEventListener('abort', ended)
+      end()
+    }
+    signal.addEventListener('abort', ended)
+    const responding = forward(request)
+    // Only a response that kubo streams has trailers. They resolve when it ends.
+    responding.then(async ({ trailers }) => await trailers).then(ended, ended)
+    return await responding
+  }
+
 /** Creates the proxy server without starting it. */
 export function openIpfsProxy (
   { cluster, connector, isKubo }: IpfsProxyComponents,
@@ -66,7 +83,7 @@ export function openIpfsProxy (
     {
       forward: kubo === undefined
         ? embeddedIpfs(cluster, connector)
-        : withAuth(kubo.forward, kuboAuthHeader(config.nodeAuthorization)),
+        : withAuth(announced(kubo.forward, peerConnector(connector)), kuboAuthHeader(config.nodeAuthorization)),
       resolve: async (path, options) => await connector.resolve(path, options)
     },
     {

@@ -72,6 +72,9 @@ const drainTexts = [
 export const drainCodeOfText = (text: string): typeof drainTexts[number][0] | undefined =>
   drainTexts.find(([, start]) => text.startsWith(start))?.[0]
 
+/** Returns the CID in a line of kubo's `repo/verify` about a bad block. */
+export const kuboBlockIn = (text: string): string | undefined => /^block (\w{1,512}) was corrupt/.exec(text)?.[1]
+
 const kuboTexts = {
   notFound: /not find|not found/,
   hashMismatch: /different hash than requested/,

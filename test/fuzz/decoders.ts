@@ -474,7 +474,8 @@ const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeKeyList,
   kubo.decodeNamePath,
   kubo.decodeRef,
-  kubo.decodeBlockSize
+  kubo.decodeBlockSize,
+  (value) => kubo.decodeCorruptBlock(kubo.decodeVerifyLine(value))
 ]
 /** Decodes any kubo response. The first byte selects the decoder. */
 const kuboResponse: Decoder = {

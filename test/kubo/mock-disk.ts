@@ -2,7 +2,7 @@
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import type { KuboPost } from '../../src/content/ipfs/kubo/http.ts'
-import { blockKey, matchesCid } from '../../src/model/blocks/block.ts'
+import { blockKey, linksOf, matchesCid } from '../../src/model/blocks/block.ts'
 import type { Block } from '../../src/model/blocks/connector.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { testPeer } from '../contract/values.ts'
@@ -14,6 +14,12 @@ export class MockDiskKubo {
   readonly pins = new KuboPins()
   /** The block files, by `blockKey`. */
   readonly files = new Map<string, Block & { readonly writtenAt: number }>()
+  /** The root of the MFS. Without one, kubo forbids the call. */
+  mfs: CID | undefined
+  /** Unless this is true, kubo fails to collect garbage. */
+  collects = false
+  /** Called after each scan or collection, before kubo responds. */
+  onScanned: () => Promise<void> = async () => {}
   /** Called before the corrupt blocks are deleted. */
   onDeletion: () => Promise<void> = async () => {}
   isRunning = true
@@ -60,6 +66,12 @@ export class MockDiskKubo {
     if (call === 'repo/stat') return okResponse({ RepoSize: 1, StorageMax: 1e9 })
     if (call === 'block/put') return await this.#put(query, body.filter((_, index) => index % 3 === 1))
     if (call === 'repo/verify') return await this.#verify(query.has('heal'))
+    if (call === 'repo/gc' && this.collects) return await this.#collect()
+    if (call === 'files/stat') {
+      return this.mfs === undefined
+        ? { ...errorResponse('forbidden'), status: 403 }
+        : okResponse({ Hash: this.mfs.toString(), Type: 'directory', Size: 0, CumulativeSize: 0 })
+    }
     if (call !== 'block/get' && call !== 'block/stat') return undefined
     const key = blockKey(CID.parse(query.get('arg') ?? ''))
     const bytes = this.files.get(key)?.bytes
@@ -86,7 +98,28 @@ export class MockDiskKubo {
 
   async #verify (deletes: boolean): Promise<KuboResponse> {
     if (deletes) await this.onDeletion()
-    for (const [key, file] of this.files) if (deletes && !await this.isIntact(file)) this.files.delete(key)
-    return okResponse({ Msg: '', Progress: this.files.size })
+    const lines: unknown[] = []
+    for (const [key, file] of this.files) {
+      if (await this.isIntact(file)) continue
+      if (deletes) this.files.delete(key)
+      const problem = `block ${CID.createV1(0x55, file.cid.multihash)} was corrupt`
+      lines.push({
+        Msg: `${problem} (block in storage has different hash than requested)${deletes ? ', removed' : ''}`
+      })
+    }
+    await this.onScanned()
+    return okResponse(...lines, { Msg: '', Progress: this.files.size })
+  }
+
+  async #collect (): Promise<KuboResponse> {
+    const kept = new Set<string>()
+    const keep = (cid: CID): void => {
+      kept.add(blockKey(cid))
+      for (const link of linksOf(cid, this.files.get(blockKey(cid))?.bytes ?? new Uint8Array())) keep(link)
+    }
+    for (const { cid } of this.files.values()) if (this.pins.has(cid.toString())) keep(cid)
+    for (const key of this.files.keys()) if (!kept.has(key) && this.files.delete(key)) this.#cache.delete(key)
+    await this.onScanned()
+    return okResponse()
   }
 }

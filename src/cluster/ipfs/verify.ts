@@ -140,7 +140,10 @@ class Verification {
     this.#signal = signal
     this.#only = only
     this.#reader = new SharedReader(components.connector, signal)
-    this.#blocks = new BlockRepair(only === undefined ? components.connector : unattended, signal)
+    const { connector } = components
+    // Only a full repair may delete the blocks that no machine can replace.
+    const replacer = wanted.full === true ? connector : { replaceBlocks: connector.replaceWithoutLoss }
+    this.#blocks = new BlockRepair(only === undefined ? replacer : unattended, signal)
   }
 
   /** Runs the verification. Never rejects: errors are delivered through `steps`. */
@@ -155,6 +158,9 @@ class Verification {
       // Fail early if IPFS is unreachable, instead of reporting the same error for every pin.
       await connector.id({ signal: this.#signal })
       if (this.#only === undefined) await connector.findBlocks({ signal: this.#signal })
+      if (this.#only === undefined && this.#wanted.full === true) {
+        await connector.checkUnpinned({ signal: this.#signal })
+      }
       const pins = this.#only === undefined
         ? pinset.pins({ signal: this.#signal })
         : [await pinset.get(this.#only) ?? []].flat()

@@ -4,7 +4,7 @@
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
-import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { Block, IpfsConnector } from '../../model/blocks/connector.ts'
 import type { UnclaimedRoot } from '../../model/pin/editing.ts'
 import { cidKey } from '../../model/pin/keys.ts'
 import { cautiousProperties, type StatedProperties, statedProperties } from './connector-properties.ts'
@@ -62,6 +62,15 @@ interface BuiltInMethods {
    * stays damaged. Returns the roots that should be pinned again. The embedded store needs no such step.
    */
   readonly repairCopies: (dags: readonly Dag[], options: ScanOptions) => Promise<readonly CID[]>
+  /** Like `replaceBlocks`, but rejects instead of deleting a corrupt block that a pin needs and that no peer has. */
+  readonly replaceWithoutLoss: (blocks: readonly Block[], options?: AbortOptions) => Promise<void>
+  /** Hashes the blocks that belong to no pin, if a power failure may have damaged them. */
+  readonly checkUnpinned: (options: AbortOptions) => Promise<void>
+  /**
+   * Must be awaited before a request reaches the IPFS node without the connector, because the node may store blocks for
+   * it. Call the returned function when the request has ended.
+   */
+  readonly beginDirectRequest: (isUpload: boolean) => Promise<() => void>
 }
 
 type Method<Name extends keyof IpfsConnector> = NonNullable<IpfsConnector[Name]>
@@ -115,6 +124,8 @@ function unsupported (action: string): never {
 /** @internal */
 export function peerConnector (ipfs: Candidate): PeerConnector {
   const builtIn: Partial<BuiltInMethods> = ipfs[statedProperties] === undefined ? {} : ipfs
+  const replaceBlocks: Method<'replaceBlocks'> = async (...args) =>
+    await (ipfs.replaceBlocks?.(...args) ?? unsupported('replace corrupt blocks'))
   return {
     properties: propertiesOf(ipfs),
 
@@ -147,7 +158,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     pinSingleBlocks: async (...args) => await (ipfs.pinSingleBlocks?.(...args) ?? unsupported('pin in batches')),
     erase: async (...args) => await (ipfs.erase?.(...args) ?? unsupported('erase content')),
     emptyBin: async (...args) => await (ipfs.emptyBin?.(...args) ?? unsupported('empty a bin')),
-    replaceBlocks: async (...args) => await (ipfs.replaceBlocks?.(...args) ?? unsupported('replace corrupt blocks')),
+    replaceBlocks,
     isWhole: async (pin, options) => {
       if (ipfs.isWhole !== undefined) return await ipfs.isWhole(pin, options)
       const onBlock = (_: number, { length }: Uint8Array): void => options.onBytes(length)
@@ -174,6 +185,10 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
     acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
     repairCopies: async (...args) => await builtIn.repairCopies?.(...args) ?? [],
+    replaceWithoutLoss: async (blocks, options = {}) =>
+      await (builtIn.replaceWithoutLoss?.(blocks, options) ?? replaceBlocks(blocks, options)),
+    checkUnpinned: async (options) => await builtIn.checkUnpinned?.(options),
+    beginDirectRequest: async (isUpload) => await builtIn.beginDirectRequest?.(isUpload) ?? (() => {}),
 
     // Forward these two methods although `reportDamage` covers them, because user code receives this object as an
     // `IpfsConnector` in `PeerContext`.

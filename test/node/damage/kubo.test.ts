@@ -5,7 +5,7 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, type TestContext } from 'vitest'
@@ -14,7 +14,9 @@ import { mountSmallDisk } from '../../chaos/processes/small-disk.ts'
 import { collect } from '../../contract/values.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { freeze } from './faults.ts'
+import { contentOf } from './files.ts'
 import { bytesOf, flip, KuboCluster, type KuboFile, type KuboSetup } from './kubo/kubo-cluster.ts'
+import { untilReady } from './prepare.ts'
 import { until } from './until.ts'
 
 const turns = new Semaphore(4)
@@ -123,6 +125,31 @@ describe.runIf(has('kubo')).concurrent(`a server with kubo${needs('kubo')}`, () 
   )
 
   it(
+    'blocks: flipped in files that only the scan of a repair meets',
+    cell(async (cluster) => {
+      const { subject, kubo } = cluster
+      const [only, copied] = await addBoth(cluster)
+      const unread = await cluster.add('unread', 'one')
+      await writeFile(join(subject.folder, 'garbage'), bytesOf('garbage'))
+      const garbage = CID.parse(await subject.must(`add -Q --local --no-pin ${subject.folder}/garbage`))
+      for (const blocks of [only.blocks, copied.blocks, unread.blocks, await cluster.blocksOf(garbage, kubo)]) {
+        await flip(blocks[1])
+      }
+      expect(await read(cluster, only)).toBe(false)
+      const corrupt = await readFile(unread.blocks[1] ?? '')
+      expect(await subject.run(only.add)).toMatchObject({
+        code: 4,
+        stderr: expect.stringContaining('1 block has no intact copy') as string
+      })
+      expect(corrupt.equals(await readFile(unread.blocks[1] ?? '')), 'the block without a replacement').toBe(true)
+      await cluster.expectUnsafe(only, copied, unread)
+      // The two uploads and the other server replace three blocks, and no pin needs the fourth.
+      await subject.must(unread.add)
+      await cluster.expectRecovered()
+    })
+  )
+
+  it(
     'blocks: flipped in a version, which a new one shares',
     cell(async (cluster) => {
       const { subject, kubo, cluster: { root } } = cluster
@@ -179,6 +206,57 @@ describe.runIf(has('kubo')).concurrent(`a server with kubo${needs('kubo')}`, () 
       await cluster.kubo.start()
       await followAlert(cluster, only, copied)
     })
+  )
+
+  it.for(['both', 'kubo'])(
+    'blocks: truncated during an upload, by a power failure of %s',
+    async (machines, context) =>
+      await cell(async (cluster) => {
+        const { subject, kubo, cluster: { root } } = cluster
+        const bytes = bytesOf('cut')
+        await writeFile(join(root, 'cut'), bytes)
+        const add = `add -Q ${root}/cut`
+        // Another kubo computes the CIDs, so that the subject never learns the root.
+        const source = await cluster.startAnotherKubo()
+        const body = new FormData()
+        body.append('file', new Blob([Uint8Array.from(bytes)]))
+        const added = await fetch(`http://127.0.0.1:${source.apiPort}/api/v0/add`, { method: 'POST', body })
+        const cid = CID.parse((await added.json() as { Hash: string }).Hash)
+        const [rootFile = '', ...leaves] = await cluster.blocksOf(cid, source)
+        const here = (path: string): string => path.replace(source.folder, kubo.folder)
+
+        const cut = Promise.withResolvers<void>()
+        const content = async function* (): AsyncGenerator<Uint8Array> {
+          yield bytes
+          // The blocks of an upload are sent in batches.
+          yield contentOf('rest', 8 * 2 ** 20)
+          await cut.promise
+          throw new Error('the power has failed')
+        }
+        const uploading = collect(subject.client.add([{ kind: 'file', path: 'cut', content: content() }])).catch(
+          () => {}
+        )
+        await until(async () => await Promise.all(leaves.map(async (path) => await stat(here(path)))))
+        await kubo.stop('SIGKILL')
+        if (machines === 'both') await cluster.crashSubject(() => cut.resolve())
+        else await cluster.expectAlert(/check that kubo is running/).then(cut.resolve)
+        await uploading
+        for (const path of leaves.slice(1)) await truncate(here(path))
+        // kubo has the root before the pin, which therefore ends before the server would read the DAG to help it.
+        await cp(rootFile, here(rootFile))
+        await kubo.start()
+        await subject.start()
+        await untilReady(cluster.cluster)
+
+        const file = { name: 'cut', cid, add, blocks: [] }
+        cluster.files.push(file)
+        await subject.client.pin(cid)
+        await cluster.expectAlert(damageAlert)
+        await cluster.expectUnsafe(file)
+        expect(await subject.must('ls')).not.toContain('safe')
+        await subject.must(add)
+        await cluster.expectRecovered()
+      }, { other: 'none' })(context)
   )
 
   it(

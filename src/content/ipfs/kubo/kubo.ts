@@ -41,7 +41,7 @@ import { KuboDamage } from './damage/kubo-damage.ts'
 import type { RepairOptions } from './damage/repair.ts'
 import type { FreeAt } from './disk.ts'
 import { kuboDiskFree, kuboSyncsBlocks } from './disk.ts'
-import { IpfsError } from './errors.ts'
+import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from './errors.ts'
 import { KuboGcGuard } from './gc-guard.ts'
 import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
 import { KuboHttp, unixProtocol } from './http.ts'
@@ -186,7 +186,7 @@ export class KuboConnector implements IpfsConnector {
         onMissing: (pin) => {
           this.#connectOrigins(pin.origins)
         },
-        storing: async (roots, abort, request) => await this.#damage.recent.during(roots, abort, request)
+        storing: async (roots, abort, request) => await this.#damage.storing(roots, abort, request)
       },
       {
         pinTimeout: options.pinTimeout ?? 2 * minute,
@@ -213,7 +213,7 @@ export class KuboConnector implements IpfsConnector {
   async stop (): Promise<void> {
     this.#tasks.abort(new Error('the IPFS connector has stopped'))
     await this.#tasks.idle()
-    await this.#damage.pins.save()
+    await this.#damage.stop()
   }
 
   #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
@@ -235,6 +235,7 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    await this.#damage.beforePin(pin.cid)
     this.#pinning++
     try {
       await this.#pins.pin(pin, options)
@@ -245,7 +246,8 @@ export class KuboConnector implements IpfsConnector {
       this.#pinning--
     }
     this.#guard.pinned(pin.cid)
-    await this.#damage.requireIntact(pin, options)
+    // An upload of the same content may end during the check.
+    await this.#damage.requireIntact(pin, options).finally(() => this.#guard.pinned(pin.cid))
   }
 
   async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
@@ -286,7 +288,25 @@ export class KuboConnector implements IpfsConnector {
   async repairCopies (dags: readonly Dag[], options: RepairOptions): Promise<readonly CID[]> {
     const marked = this.#damage.pins.roots()
     const hadDamage = await this.#damage.repair.repair(dags, options)
-    return hadDamage ? [...marked, ...dags.map(({ cid }) => cid)] : []
+    // The scan of a repair can mark further pins.
+    return hadDamage ? [...marked, ...this.#damage.pins.roots(), ...dags.map(({ cid }) => cid)] : []
+  }
+
+  /** @internal */
+  async replaceWithoutLoss (blocks: readonly Block[], options: RepairOptions = {}): Promise<void> {
+    await this.#damage.repair.replaceWithoutLoss(blocks, options)
+  }
+
+  /** @internal */
+  async checkUnpinned (options: AbortOptions): Promise<void> {
+    await this.#damage.scanIfInDoubt(options)
+  }
+
+  /** @internal */
+  async beginDirectRequest (isUpload: boolean): Promise<() => void> {
+    const { writes } = this.#damage
+    const end = await (isUpload ? writes.begin() : writes.beginRead())
+    return () => end(isUpload)
   }
 
   #connectOrigins (origins: readonly Multiaddr[]): void {
@@ -310,7 +330,9 @@ export class KuboConnector implements IpfsConnector {
     { onBytes, ...options }: AbortOptions & { readonly onBytes: (bytes: number) => void }
   ): Promise<boolean> {
     if (await this.#damage.pins.knownDamage({ cid, maxDepth }, options) !== undefined) return false
-    if (maxDepth < 0) return await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
+    // kubo takes an empty block for a valid one.
+    const isDoubted = this.#damage.writes.isInDoubt && await this.pinStatus(pinWith(cid), options) !== 'recursive'
+    if (maxDepth < 0 && !isDoubted) return await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
     const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
     return await checkDag({ cid, maxDepth }, hashingReader(this), { ...options, onBlock }) === undefined
   }
@@ -373,11 +395,18 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async *#collect (options: AbortOptions): AsyncGenerator<RepoGcKey> {
+    const endDoubt = this.#damage.writes.beginClearing()
+    let isComplete = true
     try {
       for await (const line of this.#http.values(
         'repo/gc?stream-errors=true',
         this.#call(options, this.#options.repoGcTimeout ?? 24 * 60 * minute)
-      )) yield decodeGcLine(line)
+      )) {
+        const result = decodeGcLine(line)
+        isComplete &&= result.error === ''
+        yield result
+      }
+      if (isComplete) await endDoubt()
     } catch (error) {
       // Ignore kubo's final summary error, because the individual errors have already been yielded.
       if (!(error instanceof IpfsError && kuboSays('gcSummary', error.reason))) throw error
@@ -401,21 +430,34 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async resolve (path: string, options?: AbortOptions): Promise<CID> {
-    return decodeResolved(await this.#http.value(`resolve?arg=${encodeURIComponent(path)}`, this.#call(options)))
+    const end = await this.#damage.writes.beginRead()
+    const request = this.#http.value(`resolve?arg=${encodeURIComponent(path)}`, this.#call(options))
+    return decodeResolved(await request.finally(end))
   }
 
   async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
     const write = this.#batchWriter(options)
-    // If the blocks were fetched for a pin, write them without waiting for garbage collection to finish. Waiting would
-    // deadlock, because kubo's garbage collection waits for that pin.
-    if (options.caller === undefined) { for await (const batch of source) yield* write(batch) }
-    else yield* this.#guard.upload(source, write, options)
+    const end = await this.#damage.beginStream(options)
+    let hasUnknownRoot = options.caller !== undefined
+    try {
+      // If the blocks were fetched for a pin, write them without waiting for garbage collection to finish. Waiting
+      // would deadlock, because kubo's garbage collection waits for that pin.
+      if (options.caller === undefined) { for await (const batch of source) yield* write(batch) }
+      else yield* this.#guard.upload(source, write, options)
+      hasUnknownRoot = false
+    } catch (error) {
+      // The source of the blocks has its own timeouts.
+      if (error instanceof IpfsUnreachableError || error instanceof IpfsTimeoutError) this.#damage.noteFailure(error)
+      throw error
+    } finally {
+      end(hasUnknownRoot)
+    }
   }
 
   /** Returns the function that writes the batches of one stream. */
   #batchWriter (options: BlockPutOptions): (batch: readonly Block[]) => AsyncGenerator<CID> {
-    const [writer, probe, { blocks, repair }] = [this.#writer, this.#probe, this.#damage]
+    const [writer, probe, { blocks, repair, writes }] = [this.#writer, this.#probe, this.#damage]
     const isStored = async (block: Block | undefined): Promise<boolean> =>
       block !== undefined && options.caller !== undefined && await hasBlock(this.#http, block.cid, this.#call(options))
     let hasDamage = false
@@ -427,9 +469,9 @@ export class KuboConnector implements IpfsConnector {
         await probe.writeFailed(error)
         throw error
       }
-      // kubo keeps a corrupt block, so read back content that it had before. While any damage is known, read back
-      // everything, because a bad block with links hides the damage below it.
-      hasDamage ||= blocks.size > 0
+      // kubo keeps a corrupt block, so read back content that it had before. While damage is known or likely, read
+      // back everything, because a bad block with links hides the damage below it.
+      hasDamage ||= blocks.size > 0 || writes.isInDoubt
       if (hasDamage || isRepeated) await repair.readBack(batch, options)
     }
   }

@@ -40,7 +40,9 @@ export interface WithMembersOptions {
   readonly retryInterval?: number | undefined
 }
 
-type FedConnector = IpfsConnector & Partial<Pick<KuboConnector, 'repairCopies' | 'replacementOf'>>
+type FedConnector =
+  & IpfsConnector
+  & Partial<Pick<KuboConnector, 'repairCopies' | 'replaceWithoutLoss' | 'replacementOf'>>
 
 /** The longest delay in ms before a DAG whose blocks were all present is walked again. */
 const longestWalkDelay = 30_000
@@ -55,9 +57,10 @@ export function withMembers (components: WithMembersComponents, options: WithMem
   const { members } = components
   const connector: FedConnector = components.connector
   const feeder = new Feeder(components, options)
+  const fetch: MemberBlocks['fetchNow'] = async (cid, abort) => await members.fetchNow(cid, abort)
   return replacing(connector, {
-    repairCopies: async (dags, options) =>
-      await connector.repairCopies?.(dags, { ...options, fetch: (cid, abort) => members.fetchNow(cid, abort) }) ?? [],
+    repairCopies: async (dags, options) => await connector.repairCopies?.(dags, { ...options, fetch }) ?? [],
+    replaceWithoutLoss: async (blocks, options) => await connector.replaceWithoutLoss?.(blocks, { ...options, fetch }),
     pin: (pin, progress) => feeder.pin(pin, progress),
     blockGet: (cid, abort) => feeder.blockGet(cid, abort),
     blockGetLocal: async (cid, { root, signal } = {}) => {

@@ -6,6 +6,7 @@ import { canonicalKey } from '../../../base/encoding/ipns-key.ts'
 import { isAmount } from '../../../base/encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../../../base/encoding/parse-address.ts'
 import { DecodeError, InvalidValueError } from '../../../base/errors.ts'
+import { kuboBlockIn } from '../../../base/foreign-errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../../../model/blocks/connector.ts'
 import { textKey } from '../../../model/pin/keys.ts'
 
@@ -158,6 +159,9 @@ export function decodeGcLine (value: unknown): RepoGcKey {
 
 /** Returns the message in one line of `repo/verify`. The message is empty in progress lines. */
 export const decodeVerifyLine = (value: unknown): string => text(value, 'Msg')
+
+/** Returns the block that a message of `repo/verify` names. */
+export const decodeCorruptBlock = (message: string): CID => cidFrom(kuboBlockIn(message) ?? '')
 
 export const decodeSwarmPeers = (value: unknown): readonly PeerId[] =>
   list(value, 'Peers').map((peer) => peerFrom(text(peer, 'Peer')))

@@ -1,6 +1,6 @@
 /** A cluster of the fault table whose server `subject` drives a real kubo, and the faults of that kubo. */
 import { CID } from 'multiformats/cid'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, type TestContext } from 'vitest'
 import { folderAt } from '../../../../node/folder/folder.ts'
@@ -92,6 +92,21 @@ export class KuboCluster {
     this.#kubos.push(kubo)
     await kubo.start()
     return kubo
+  }
+
+  /** Stops the subject, and leaves its folder as it was before the stop. `onCopied` runs between the two. */
+  async crashSubject (onCopied: () => void): Promise<void> {
+    const { subject } = this
+    const copy = `${subject.folder}-copy`
+    // The copy starts again if the store replaces a file meanwhile.
+    await until(async () => {
+      await rm(copy, { recursive: true, force: true })
+      await cp(subject.folder, copy, { recursive: true, filter: (path) => !path.includes('cluster.lock') })
+    })
+    onCopied()
+    await subject.stop()
+    await rm(subject.folder, { recursive: true })
+    await rename(copy, subject.folder)
   }
 
   /** Adds a file to the subject alone, or to every server. `exitCode` is that of the wait for its copies. */

@@ -81,6 +81,8 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     const { code, stdout } = await ctl('cat', root.toString())
     expect(code).not.toBe(0)
     expect(stdout).not.toContain(text.slice(21, 100))
+    // A block without a replacement would block the repair in the next test.
+    await corrupt(leaf)
   })
 
   it('verify --full detects the corrupt block, and --repair replaces it without unpinning', async () => {
@@ -120,6 +122,17 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     otherIpfs.addBlock({ cid: leaf, bytes })
     expect(await ctl(...repair)).toMatchObject(outcome(0, '| repaired'))
     expect(await cat(root)).toBe(text)
+  })
+
+  it('deletes a block that no peer has only with --full', async () => {
+    const [stored, lost] = [await store(), await store()]
+    for (const { leaves: [leaf] } of [stored, lost]) await corrupt(leaf)
+    await stored.ctl('ipfs', 'verify', '--full')
+    await stored.hasStatus(stored.root, 'pin_error')
+    expect(await stored.ctl('ipfs', 'verify', '--repair')).toMatchObject(outcome(4, '1 block has no intact copy'))
+    expect(deletions(stored)).toEqual([])
+    expect(await stored.ctl(...repair)).toMatchObject(outcome(0, '| repaired'))
+    await expect(fileOf(lost.leaves[0])).rejects.toThrow('not found')
   })
 
   it('deletes nothing if kubo cannot read an unrelated block', async () => {

@@ -57,8 +57,8 @@ it('reaches kubo while a hundred other requests are waiting for unavailable bloc
     { length: 100 },
     (_, number) => kubo.blockGet(testCid(number), { signal: controller.signal }).catch(() => undefined)
   )
+  await expect.poll(() => waiting).toBe(100)
   expect((await kubo.id({ signal: AbortSignal.timeout(5000) })).id).toEqual(testPeer(1))
-  expect(waiting).toBe(100)
   controller.abort(new Error('the readers have left'))
   await Promise.all(reading)
 })

@@ -11,7 +11,7 @@ import type { ClusterPins, IpfsPinStatus, PinProgressOptions } from '../../../..
 import { BlockNotFoundError } from '../../../../model/blocks/errors.ts'
 import { cidKey, keyToCid } from '../../../../model/pin/keys.ts'
 import { type Pin, pinWith } from '../../../../model/pin/pin.ts'
-import { type BlockReader, checkDag, type Damage, isCorrupt } from '../../dag/check-dag.ts'
+import { type BlockReader, checkDag, type Damage } from '../../dag/check-dag.ts'
 import { FinishedNodes } from '../../dag/finished-nodes.ts'
 import type { IncompletePinListener } from '../../embedded/pins/pin-check.ts'
 import type { BadBlocks } from './bad-blocks.ts'
@@ -30,6 +30,8 @@ export interface DamagedPinsComponents extends SavedCidsComponents {
   readonly onIncomplete: IncompletePinListener
   /** Awaited before a check removes the mark of a pin, whose blocks may just have been written. */
   readonly onIntact: (root: CID, options: AbortOptions) => Promise<void>
+  /** Returns true while every new pin is hashed. */
+  readonly isInDoubt: () => boolean
   readonly tasks: TaskGroup
 }
 
@@ -45,6 +47,8 @@ export class DamagedPins {
   readonly #marks: SavedCids
   /** The nodes whose DAGs have none of the known bad blocks. */
   #clean = new FinishedNodes()
+  /** The nodes whose DAGs were hashed since the last sign of damage. Versions of a folder share most of them. */
+  #hashed = new FinishedNodes()
   /** True if the pins have not been searched for all known bad blocks. */
   #isSearchDue = false
 
@@ -82,9 +86,22 @@ export class DamagedPins {
     return this.#marks.cids.size > 0 && this.#marks.cids.has(cidKey(root))
   }
 
+  /** Returns true if the pin is marked only because it has to be hashed. */
+  isOnlyDoubted (root: CID): boolean {
+    return this.#marks.cids.get(cidKey(root))?.equals(root) === true && !this.#components.blocks.has(root)
+  }
+
   /** Records a bad block, and searches the pins for it in the background. */
   found (block: CID): void {
-    if (!this.#components.blocks.add(block)) return
+    this.forgetHashed()
+    if (this.#components.blocks.add(block)) this.searchAgain()
+  }
+
+  forgetHashed (): void {
+    this.#hashed = new FinishedNodes()
+  }
+
+  searchAgain (): void {
     this.#clean = new FinishedNodes()
     this.#isSearchDue = true
     this.resume()
@@ -147,14 +164,21 @@ export class DamagedPins {
    */
   async check (pin: Dag, { signal, onProgress }: PinProgressOptions): Promise<Damage | undefined> {
     if (!this.hasAny) return undefined
-    const { reader } = this.#components
+    const { reader, isInDoubt } = this.#components
+    const hashed = isInDoubt() && this.isOnlyDoubted(pin.cid) ? this.#hashed : undefined
     const key = cidKey(pin.cid)
     const mark = this.#marks.cids.get(key)
     const onBlock = (blocks: number): void => onProgress?.(blocks)
     const damage = mark === undefined
       ? await this.knownDamage(pin, { signal })
       : await checkDag({ cid: mark, maxDepth: 0 }, reader, { signal })
-        ?? await checkDag(pin, reader, { signal, onBlock, onDamage: () => true })
+        ?? await checkDag(pin, reader, {
+          signal,
+          onBlock,
+          skips: hashed && ((_, node) => hashed.has(node)),
+          onIntact: hashed && ((nodes) => hashed.add(nodes)),
+          onDamage: () => true
+        })
     if (mark !== undefined && damage === undefined) await this.#components.onIntact(pin.cid, { signal })
     // A repair may have removed the mark, or another check may have changed it, while the blocks were read.
     if (mark !== undefined && !this.has(pin.cid)) return undefined
@@ -162,14 +186,6 @@ export class DamagedPins {
     if (damage !== undefined) this.found(damage.block)
     await this.save()
     return damage
-  }
-
-  /** Reads the known bad blocks again, and returns those that are still corrupt. */
-  async corruptBlocks (options: AbortOptions): Promise<readonly CID[]> {
-    const { blocks, reader } = this.#components
-    const corrupt: CID[] = []
-    for (const cid of blocks.all()) if (isCorrupt(await reader.get(cid, options, 0))) corrupt.push(cid)
-    return corrupt
   }
 
   /** Starts the search if it is due. After a failure, the next call starts it again. */

@@ -17,7 +17,7 @@ export interface RecentPinsComponents {
 }
 
 /** A root is remembered for one or two such periods, in ms. Linux writes cached data within about 30 s. */
-const period = 180_000
+export const syncPeriod = 180_000
 const prefix = '/recent-pins/'
 const noValue = new Uint8Array(0)
 
@@ -34,10 +34,20 @@ export class RecentPins {
     this.#switchedAt = monotonicTime(components.clock)
   }
 
+  /** True if kubo is known to sync each block. */
+  get isSynced (): boolean {
+    return this.#syncsBlocks === true
+  }
+
+  /** Updates `isSynced`, unless kubo has already been asked since its start. */
+  async readSyncSetting (options: AbortOptions): Promise<void> {
+    this.#syncsBlocks ??= await this.#components.syncsBlocks(options)
+  }
+
   /** Records the roots durably, and then runs `store`, which may take hours. */
   async during (roots: readonly CID[], options: AbortOptions, store?: () => Promise<void>): Promise<void> {
-    this.#syncsBlocks ??= await this.#components.syncsBlocks(options)
-    if (this.#syncsBlocks) return await store?.()
+    await this.readSyncSetting(options)
+    if (this.isSynced) return await store?.()
     const keys = roots.map(cidKey)
     this.#running.add(keys)
     try {
@@ -61,7 +71,7 @@ export class RecentPins {
   /** Forgets the older list, and returns true, if that is due. Call this only while kubo responds. */
   async expire (): Promise<boolean> {
     const { store, clock } = this.#components
-    if (monotonicTime(clock) - this.#switchedAt < period) return false
+    if (monotonicTime(clock) - this.#switchedAt < syncPeriod) return false
     this.#switchedAt = monotonicTime(clock)
     const older = 1 - this.#list
     for await (const keys of store.keys(prefixRange(`${prefix}${older}/`))) {

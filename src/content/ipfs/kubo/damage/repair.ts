@@ -1,30 +1,27 @@
 /** Writes intact bytes over the bad blocks in kubo's repository, and reads them back. */
-import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../../base/async/concurrently.ts'
 import { Mutex } from '../../../../base/async/mutex.ts'
 import type { AbortOptions } from '../../../../base/component.ts'
-import { plural } from '../../../../base/encoding/counts.ts'
 import type { Block } from '../../../../model/blocks/connector.ts'
 import { BlockNotFoundError } from '../../../../model/blocks/errors.ts'
+import { type Pin, pinWith } from '../../../../model/pin/pin.ts'
 import { type BlockResult, isCorrupt } from '../../dag/check-dag.ts'
-import { type BadBlocks, maxReplacedBytes } from './bad-blocks.ts'
 import { type Dag, type DamagedPins, errorOf } from './damaged-pins.ts'
+import { type ReplacementOptions, Replacements, type ReplacementsComponents } from './replacements.ts'
 
 export interface ScanOptions extends AbortOptions {
   /** Receives the number of further blocks that kubo has scanned. */
   readonly onScanned?: ((blocks: number) => void) | undefined
 }
 
-export interface RepairOptions extends ScanOptions {
-  /** Returns a block from another peer, if one has it. */
-  readonly fetch?: ((cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>) | undefined
-}
+export interface RepairOptions extends ScanOptions, ReplacementOptions {}
 
-interface Components {
-  readonly blocks: BadBlocks
+interface Components extends ReplacementsComponents {
   readonly pins: DamagedPins
-  readonly read: (cid: CID, options: AbortOptions) => Promise<BlockResult>
+  readonly isPinned: (pin: Pin, options: AbortOptions) => Promise<boolean>
   readonly write: (block: Block, options: AbortOptions) => Promise<void>
+  /** Records all corrupt blocks, and marks their pins. Rejects if kubo cannot read a block. */
+  readonly findCorrupt: (options: ScanOptions) => Promise<void>
   readonly deleteCorrupt: (options: ScanOptions) => Promise<void>
 }
 
@@ -52,18 +49,44 @@ export class KuboRepair {
 
   /** Overwrites corrupt blocks. That deletes all other corrupt blocks of the repository too. */
   async replace (replacements: readonly Block[], options: ScanOptions): Promise<void> {
-    await this.#mutex.run(async () => await this.#replace(replacements, options))
+    const { findCorrupt, deleteCorrupt } = this.#components
+    await this.#mutex.run(async () => {
+      if (await this.#hasCorrupt(replacements, options)) {
+        await findCorrupt(options)
+        await deleteCorrupt(options)
+      }
+      await this.#restoreAll(replacements, options)
+    })
   }
 
-  async #replace (replacements: readonly Block[], options: ScanOptions): Promise<void> {
-    let hasDeleted = false
+  /** Like `replace`, but rejects instead of deleting a block that a pin needs and that has no replacement. */
+  async replaceWithoutLoss (replacements: readonly Block[], options: RepairOptions): Promise<void> {
+    await this.#mutex.run(async () => {
+      if (await this.#hasCorrupt(replacements, options)) await this.#replaceAll([], replacements, options)
+      else await this.#restoreAll(replacements, options)
+    })
+  }
+
+  async #hasCorrupt (blocks: readonly Block[], { signal }: AbortOptions): Promise<boolean> {
+    for (const { cid } of blocks) if (isCorrupt(await this.#components.read(cid, { signal }))) return true
+    return false
+  }
+
+  /** Replaces every corrupt block that a pin needs, or deletes nothing. */
+  async #replaceAll (dags: readonly Dag[], given: readonly Block[], options: RepairOptions): Promise<void> {
+    const { findCorrupt, deleteCorrupt } = this.#components
+    const replacements = new Replacements(this.#components, dags, given, options)
+    // The first check saves the scan if the known damage already forbids the repair.
+    await replacements.require()
+    await findCorrupt(options)
+    await replacements.require()
+    await deleteCorrupt(options)
+    await this.#restoreAll(replacements.blocks, options)
+  }
+
+  async #restoreAll (replacements: readonly Block[], options: AbortOptions): Promise<void> {
     for (const block of replacements) {
-      let found = await this.#restore(block, options)
-      if (isCorrupt(found) && !hasDeleted) {
-        await this.#components.deleteCorrupt(options)
-        hasDeleted = true
-        found = await this.#restore(block, options)
-      }
+      const found = await this.#restore(block, options)
       if (!(found instanceof Uint8Array)) throw found ?? new BlockNotFoundError(block.cid)
     }
     await this.#restoreKept(options)
@@ -80,10 +103,10 @@ export class KuboRepair {
 
   /**
    * Repairs the known damage of these DAGs, and rejects if one stays damaged. Corrupt blocks are deleted only if there
-   * are intact bytes for all that are known. Returns true if one of the DAGs was damaged.
+   * are intact bytes for all that a pin needs. Returns true if one of the DAGs was damaged.
    */
   async repair (dags: readonly Dag[], options: RepairOptions): Promise<boolean> {
-    const { pins } = this.#components
+    const { pins, isPinned } = this.#components
     if (!pins.hasAny) return false
     return await this.#mutex.run(async () => {
       const wereMarked = dags.some(({ cid }) => pins.has(cid))
@@ -91,39 +114,22 @@ export class KuboRepair {
       const damaged: Dag[] = []
       let hasCorrupt = false
       for (const dag of dags) {
-        // An unmarked DAG with missing blocks may still be arriving.
-        const damage = await (pins.has(dag.cid) ? pins.check(dag, options) : pins.knownDamage(dag, options))
-        if (damage === undefined || (damage.corrupt === 0 && !pins.has(dag.cid))) continue
+        // A DAG with missing blocks may still be arriving, unless it is pinned or known to be damaged.
+        const isArriving = pins.isOnlyDoubted(dag.cid) && !await isPinned({ ...pinWith(dag.cid), ...dag }, options)
+        const isChecked = pins.has(dag.cid) && !isArriving
+        const damage = await (isChecked ? pins.check(dag, options) : pins.knownDamage(dag, options))
+        if (damage === undefined || (damage.corrupt === 0 && (isArriving || !pins.has(dag.cid)))) continue
         pins.mark(dag.cid, damage.block)
         damaged.push(dag)
         hasCorrupt ||= damage.corrupt > 0
       }
-      if (hasCorrupt) await this.#replace(await this.#replacements(options), options)
+      if (hasCorrupt) await this.#replaceAll(damaged, [], options)
       for (const dag of damaged) {
         const damage = await pins.check(dag, options)
         if (damage !== undefined) throw errorOf(damage)
       }
       return wereMarked || damaged.length > 0
     })
-  }
-
-  /** Returns the intact bytes of all known corrupt blocks, or throws. */
-  async #replacements ({ fetch, signal }: RepairOptions): Promise<readonly Block[]> {
-    const { blocks, pins } = this.#components
-    const corrupt = await pins.corruptBlocks({ signal })
-    const found: Block[] = []
-    let size = 0
-    for (const cid of corrupt) {
-      const bytes = await blocks.replacementOf(cid) ?? await fetch?.(cid, { signal })
-      if (bytes !== undefined && (size += bytes.length) <= maxReplacedBytes) found.push({ cid, bytes })
-      if (size > maxReplacedBytes) break
-    }
-    if (found.length === corrupt.length) return found
-    throw new Error(
-      `kubo replaces all corrupt blocks together, and ${
-        plural(corrupt.length - found.length, 'block has', 'blocks have')
-      } no intact copy. Add or restore the other files that "pinswarm status --filter error" lists. To delete those blocks instead, run pinswarm ipfs verify --full --repair`
-    )
   }
 
   /** Writes a block if kubo lacks it, and returns what a read then finds. */

@@ -1,73 +1,18 @@
 /** The records of damage, against a kubo whose blocks rot, vanish, and are emptied by power failures. */
 import * as dagPb from '@ipld/dag-pb'
-import { multiaddr } from '@multiformats/multiaddr'
 import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { expect, it, onTestFinished } from 'vitest'
-import { silentLogger } from '../../../../../src/base/component.ts'
-import { MemoryStore } from '../../../../../src/base/store/memory.ts'
+import { describe, expect, it } from 'vitest'
 import { checkDag, isCorrupt } from '../../../../../src/content/ipfs/dag/check-dag.ts'
 import { linksReader } from '../../../../../src/content/ipfs/kubo/damage/links-reader.ts'
-import { KuboConnector } from '../../../../../src/content/ipfs/kubo/kubo.ts'
 import { blockKey } from '../../../../../src/model/blocks/block.ts'
 import type { Block } from '../../../../../src/model/blocks/connector.ts'
-import { type Pin, pinWith } from '../../../../../src/model/pin/pin.ts'
-import { each, nodeBlock, rawBlock } from '../../../../contract/ipfs-connector.ts'
-import { collect, ManualClock, testPeer } from '../../../../contract/values.ts'
+import { pinWith } from '../../../../../src/model/pin/pin.ts'
+import { nodeBlock, rawBlock } from '../../../../contract/ipfs-connector.ts'
+import { collect } from '../../../../contract/values.ts'
 import { seededRandom } from '../../../../doubles/random.ts'
-import { MockDiskKubo } from '../../../../kubo/mock-disk.ts'
-
-interface File {
-  readonly pin: Pin
-  /** The root comes last. */
-  readonly blocks: readonly Block[]
-}
-
-class Server {
-  readonly clock = new ManualClock()
-  readonly kubo = new MockDiskKubo(() => this.clock.now())
-  readonly store = new MemoryStore()
-  readonly files = new Set<File>()
-  connector = this.#connect()
-
-  constructor () {
-    onTestFinished(async () => await this.connector.stop())
-  }
-
-  #connect (): KuboConnector {
-    const { clock, store, kubo: { post }, files } = this
-    const connector = new KuboConnector(
-      multiaddr('/ip4/127.0.0.1/tcp/5001'),
-      { logger: silentLogger, clock, store },
-      { post }
-    )
-    connector.awaits(() => [], {
-      get: async (cid) => [...files].find(({ pin }) => pin.cid.equals(cid))?.pin,
-      isElsewhere: async () => false,
-      needed: () => each(Array.from(files, ({ pin }) => pin))
-    })
-    return connector
-  }
-
-  async restart (): Promise<void> {
-    await this.connector.stop()
-    this.connector = this.#connect()
-    await this.connector.start()
-  }
-
-  /** Uploads and pins a file, as `add` does. Returns true if the command would succeed. */
-  async add (file: File): Promise<boolean> {
-    await collect(this.connector.blockPutStream(each(file.blocks), { caller: testPeer(2) }))
-    this.files.add(file)
-    await this.connector.pin(file.pin).catch(() => {})
-    return await this.connector.repairCopies([file.pin], {}).then(() => true, () => false)
-  }
-
-  async counts ({ pin }: File): Promise<boolean> {
-    return await this.connector.pinStatus(pin) === 'recursive'
-  }
-}
+import { createFile, type File, Server } from './disk-server.ts'
 
 /** Returns files that share leaves and folders. */
 async function createFiles (random: () => number): Promise<readonly File[]> {
@@ -90,19 +35,26 @@ it.each(Array.from({ length: 60 }, (_, seed) => seed))(
     const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] ?? expect.unreachable()
     const [server, files] = [new Server(), await createFiles(random)]
     const { kubo, clock } = server
-    /** The blocks whose damage the server must know, and of those, the ones that a read found corrupt. */
-    const [met, read] = [new Set<Block>(), new Set<Block>()]
+    /** The blocks whose damage the server must know. */
+    const met = new Set<Block>()
     const deleted: string[] = []
     kubo.onDeletion = async () => {
-      for (const block of read) {
-        const isCorruptNow = kubo.files.has(blockKey(block.cid)) && !await kubo.isIntact(block)
-        if (isCorruptNow && await server.connector.replacementOf(block.cid) === undefined) deleted.push(`${block.cid}`)
+      for (const block of files.flatMap(({ blocks }) => blocks)) {
+        if (!kubo.files.has(blockKey(block.cid)) || await kubo.isIntact(block)) continue
+        met.add(block)
+        const isNeeded = [...server.files].some(({ blocks }) => blocks.includes(block))
+        if (isNeeded && await server.connector.replacementOf(block.cid) === undefined) deleted.push(`${block.cid}`)
       }
     }
-    const losePower = (): void => {
-      const lost = kubo.losePower()
-      for (const block of files.flatMap(({ blocks }) => blocks)) if (lost.includes(blockKey(block.cid))) met.add(block)
+    const noteLost = (lost: readonly string[]): void => {
+      // If an upload has rewritten the block of an older pin, only a read finds its loss, as with rot.
+      const older = [...server.files].filter((file) => clock.now() - (server.addedAt.get(file) ?? 0) >= 30_000)
+      for (const block of files.flatMap(({ blocks }) => blocks)) {
+        if (lost.includes(blockKey(block.cid)) && !older.some(({ blocks }) => blocks.includes(block))) met.add(block)
+      }
     }
+    const losePower = (): void => noteLost(kubo.losePower())
+    const crash = async (): Promise<void> => await Promise.resolve(losePower()).then(async () => await server.crash())
     const actions: ReadonlyArray<(file: File, block: Block) => unknown> = [
       async (file) => {
         if (!await server.add(file)) return
@@ -112,25 +64,21 @@ it.each(Array.from({ length: 60 }, (_, seed) => seed))(
       },
       async (file) => await server.add(file),
       async (file) => server.files.has(file) && await server.connector.pin(file.pin).catch(() => {}),
-      (_, { cid }) => {
-        const stored = kubo.files.get(blockKey(cid))
-        if (stored !== undefined) kubo.files.set(blockKey(cid), { cid, bytes: Uint8Array.of(1), writtenAt: -Infinity })
-      },
+      (_, block) => kubo.files.has(blockKey(block.cid)) && server.corrupt(block),
       async (_, block) => {
-        if (isCorrupt(await server.connector.blockGetLocal(block.cid).catch((error: unknown) => error))) {
-          for (const blocks of [met, read]) blocks.add(block)
-        }
+        if (isCorrupt(await server.connector.blockGetLocal(block.cid).catch((error: unknown) => error))) met.add(block)
       },
       (_, { cid }) => kubo.files.delete(blockKey(cid)),
       async () => await server.restart(),
       async () => await clock.advance(200_000 * random()).then(async () => await server.connector.id()),
       async () => await Promise.resolve(losePower()).then(async () => await server.restart()),
-      async () => {
-        kubo.isRunning = false
-        losePower()
-        await server.connector.id().catch(() => {})
-        kubo.isRunning = true
-      }
+      async () => noteLost(await server.interruptKubo()),
+      crash,
+      async ({ blocks }) => await server.uploadPart(blocks),
+      async ({ blocks }) => await server.uploadPart(blocks, crash),
+      async () => await server.idle(7),
+      async () => await server.connector.checkUnpinned({}),
+      async (file) => file.blocks.every(({ cid }) => kubo.files.has(blockKey(cid))) && await server.pin(file)
     ]
     for (let step = 0; step < 60; step++) {
       const file = pick(files)
@@ -138,10 +86,7 @@ it.each(Array.from({ length: 60 }, (_, seed) => seed))(
       await server.connector.id()
       // A collection first waits for the search of the pins. This kubo then refuses it.
       await collect(server.connector.repoGc()).catch(() => {})
-      for (const block of met) {
-        if (await kubo.isIntact(block)) met.delete(block)
-        if (!met.has(block) || !kubo.files.has(blockKey(block.cid))) read.delete(block)
-      }
+      for (const block of met) if (await kubo.isIntact(block)) met.delete(block)
       for (const stored of server.files) {
         if (stored.blocks.some((block) => met.has(block))) {
           expect(await server.counts(stored), `step ${step}`).toBe(false)
@@ -163,10 +108,7 @@ it('trusts a pin again after a restart only once it is hashed, unless it is olde
   const server = new Server()
   const [older = expect.unreachable(), newer = expect.unreachable()] = await createFiles(seededRandom(1))
   await server.add(older)
-  for (let minute = 0; minute < 7; minute++) {
-    await server.clock.advance(60_000)
-    await server.connector.id()
-  }
+  await server.idle(7)
   await server.add(newer)
   await server.restart()
   expect([await server.counts(older), await server.counts(newer)]).toEqual([true, false])
@@ -189,6 +131,72 @@ it('repairs an old pin with the bytes of another server, and then treats it as a
   expect(await server.counts(file)).toBe(true)
   await server.restart()
   expect(await server.counts(file)).toBe(false)
+})
+
+describe('a repair whose scan meets further corrupt blocks', () => {
+  /** Returns a server with two old files. A read has found a corrupt block in the first. */
+  async function damaged () {
+    const [server, one, two] = [new Server(), await createFile('one'), await createFile('two')]
+    for (const file of [one, two]) await server.add(file)
+    await server.idle(7)
+    server.corrupt(one.leaf)
+    await expect(server.connector.blockGetLocal(one.leaf.cid)).rejects.toThrow('is corrupt')
+    const has = ({ cid }: Block): boolean => server.kubo.files.has(blockKey(cid))
+    return { server, one, two, has }
+  }
+  const from = (...blocks: readonly Block[]) => async (cid: CID) =>
+    blocks.find((block) => blockKey(block.cid) === blockKey(cid))?.bytes
+
+  it('deletes nothing, and stops counting their file, until that is uploaded too', async () => {
+    const { server, one, two, has } = await damaged()
+    server.corrupt(two.leaf)
+    expect(await server.add(one)).toBe(false)
+    await server.crash()
+    expect([has(two.leaf), await server.counts(two)]).toEqual([true, false])
+    expect([await server.add(two), await server.pin(one), await server.pin(two)]).toEqual([true, true, true])
+  })
+
+  it('fetches them from another server, also below a corrupt node', async () => {
+    const { server, one, two, has } = await damaged()
+    for (const block of [two.node, two.leaf]) server.corrupt(block)
+    await expect(server.connector.repairCopies([one.pin], { fetch: from(one.leaf, two.node) }))
+      .rejects.toThrow('1 block has no intact copy')
+    expect(has(two.leaf)).toBe(true)
+    const roots = await server.connector.repairCopies([one.pin], { fetch: from(one.leaf, two.node, two.leaf) })
+    expect(roots.map(String)).toContain(two.pin.cid.toString())
+    expect(await server.pin(two)).toBe(true)
+  })
+
+  it('is not blocked by those that no pin needs, whether a read has met them or not', async () => {
+    const { server, one, has } = await damaged()
+    const garbage = await createFile('garbage')
+    for (const block of garbage.blocks) server.corrupt(block)
+    await expect(server.connector.blockGetLocal(garbage.leaf.cid)).rejects.toThrow('is corrupt')
+    expect([await server.add(one), await server.counts(one), garbage.blocks.some(has)]).toEqual([true, true, false])
+  })
+
+  it.for(['a pin of kubo alone', 'the MFS', 'a pin that kubo lacks', 'a pin with a missing node'])(
+    'keeps a block of %s',
+    async (owner) => {
+      const { server, one, two, has } = await damaged()
+      if (owner === 'a pin of kubo alone' || owner === 'the MFS') server.files.delete(two)
+      if (owner === 'a pin that kubo lacks' || owner === 'the MFS') await server.connector.unpin(two.pin.cid)
+      if (owner === 'the MFS') server.kubo.mfs = two.pin.cid
+      if (owner === 'a pin with a missing node') server.kubo.files.delete(blockKey(two.node.cid))
+      server.corrupt(two.leaf)
+      expect([await server.add(one), has(two.leaf)]).toEqual([false, true])
+    }
+  )
+
+  it('deletes them only if it is told to, and then does not count their file', async () => {
+    const { server, one, two, has } = await damaged()
+    server.corrupt(two.leaf)
+    await expect(server.connector.replaceWithoutLoss([one.leaf], {})).rejects.toThrow('verify --full --repair')
+    server.corrupt(two.node)
+    await server.connector.replaceBlocks([one.leaf])
+    await server.crash()
+    expect([has(two.leaf), await server.pin(one), await server.pin(two)]).toEqual([false, true, false])
+  })
 })
 
 it('reports a kubo that cannot write as failed, and one with a full disk as full', async () => {
