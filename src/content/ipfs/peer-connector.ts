@@ -58,6 +58,11 @@ interface BuiltInMethods {
   /** Gives up on the blocks of a pin that no peer has, and returns the paths that they belong to. */
   readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
   /**
+   * Returns the bytes that would be free for a version of a name if these versions of it were not stored. Only a store
+   * that frees space by itself supports this.
+   */
+  readonly spaceWithout: (versions: readonly CID[], options: AbortOptions) => Promise<number>
+  /**
    * Replaces the known bad blocks of these DAGs with the bytes of earlier uploads or of other peers, and rejects if one
    * stays damaged. Returns the roots that should be pinned again. The embedded store needs no such step.
    */
@@ -184,6 +189,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     },
     releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
     acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
+    spaceWithout: async (...args) => await (builtIn.spaceWithout?.(...args) ?? unsupported('predict its free space')),
     repairCopies: async (...args) => await builtIn.repairCopies?.(...args) ?? [],
     replaceWithoutLoss: async (blocks, options = {}) =>
       await (builtIn.replaceWithoutLoss?.(blocks, options) ?? replaceBlocks(blocks, options)),

@@ -127,5 +127,16 @@ function validRecord (pin: VersionPin, text: string): VersionRecord | undefined 
   }
 }
 
+/**
+ * Returns the size in bytes of all blocks of a version, including its record and its root. A block that occurs several
+ * times counts each time. Returns undefined for any other pin.
+ */
+export function storedSizeOf (pin: VersionPin): number | undefined {
+  const version = versionOf(pin)
+  if (version === undefined) return undefined
+  const { record, root } = versionBlocks(pin.metadata?.[recordKey] ?? '', version)
+  return version.size + record.bytes.length + root.bytes.length
+}
+
 /** Returns true if the pin stores a version, in this format or a later one. */
 export const isVersion = (pin: VersionPin): boolean => versionOf(pin) !== undefined || hasUnknownFormat(pin)

@@ -77,6 +77,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
       ...names && nameHandlers(peer, names),
       'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
       'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
+      'IPFSConnector.SpaceWithout': async (cids, call) => await connector.spaceWithout(cids, call),
       'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
     },
     backup: upload && {

@@ -7,7 +7,7 @@ import { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import type { EditorContext } from '../../cluster/components.ts'
-import { awaitConfirmation, type Confirmation, Holders } from '../../cluster/holders/holders.ts'
+import { awaitConfirmation, type Confirmation, type ConfirmOptions, Holders } from '../../cluster/holders/holders.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { timingFor } from '../../cluster/holders/timing.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
@@ -15,15 +15,34 @@ import { machineName } from '../../cluster/members/machine-name.ts'
 import { isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
 import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
 import { headsOf } from '../../content/versions/history.ts'
-import type { NameState } from '../../content/versions/names.ts'
+import type { NameState, NameVersion } from '../../content/versions/names.ts'
 import { readName, readNames } from '../../content/versions/reader.ts'
 import { type Expendable, expendableVersions } from '../../content/versions/retention.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 import { ClockJumps } from './clock-jumps.ts'
+import { type Spare, SpareVersions } from './spare-versions.ts'
+
+interface Decision {
+  /** The CIDs of the versions that must stay. */
+  readonly kept: readonly string[]
+  /** The cause and the remedy, if a version that is due for removal must stay. */
+  readonly reason?: string | undefined
+}
+
+const listOf = (peers: readonly PeerId[]): string => [...new Set(peers.map(String))].slice(0, 3).join(', ')
+
+function shortageReason (copies: number, needed: number, full: readonly PeerId[], spares: readonly Spare[]): string {
+  const silent = spares.filter(({ isKnown }) => !isKnown).map(({ holder }) => holder)
+  return `They are kept as a spare copy. The version that replaces them has ${copies} of ${needed} copies, because it `
+    + `does not fit on ${listOf(full)}. `
+    + (silent.length === 0 ? '' : `It is also unknown which versions are stored on ${listOf(silent)}. `)
+    + 'Add another machine, or make space there: free disk space, or run "pinswarm settings set storage-limit=SIZE"'
+}
 
 export class VersionPruner {
   readonly #components: EditorContext
   readonly #holders: Holders
+  readonly #spares: SpareVersions
   readonly #keeps: (cid: string) => boolean
   /** The monotonic time at which this server first saw that each version was replaced, by CID. */
   readonly #replacedAt = new Map<string, number>()
@@ -36,6 +55,7 @@ export class VersionPruner {
     this.#keeps = keeps
     this.#components = components
     this.#holders = new Holders(components)
+    this.#spares = new SpareVersions(components, this.#holders)
     this.#day = timingFor(components.options.replicationGracePeriod).day
     this.#jumps = new ClockJumps(components, this.#day)
   }
@@ -47,8 +67,7 @@ export class VersionPruner {
     const [[name, blocked] = []] = overdue
     if (blocked === undefined) return undefined
     const others = overdue.length === 1 ? '' : ` and of ${plural(overdue.length - 1, 'other name')}`
-    return `Old versions of ${JSON.stringify(name)}${others} could not be removed for a day, and take up space. `
-      + `${blocked.reason}. For the remedy, run "pinswarm status"`
+    return `Old versions of ${JSON.stringify(name)}${others} could not be removed for a day. ${blocked.reason}`
   }
 
   /**
@@ -74,7 +93,7 @@ export class VersionPruner {
       const reason = await this.#prune(name, abort).catch((error: unknown) => {
         abort.signal?.throwIfAborted()
         log.warn(`failed to remove old versions of ${JSON.stringify(name)}:`, errorText(error))
-        return `The last attempt failed: ${errorText(error)}`
+        return `The last attempt failed: ${errorText(error)}. For the remedy, run "pinswarm status"`
       })
       if (reason === undefined) this.#blocked.delete(name)
       else this.#blocked.set(name, { since: this.#blocked.get(name)?.since ?? monotonicTime(clock), reason })
@@ -98,87 +117,117 @@ export class VersionPruner {
     }).filter(({ version }) => !this.#keeps(version.cid))
   }
 
-  /**
-   * Returns the versions to remove. For each one, `needs` lists the versions that must first be confirmed as stored.
-   */
-  async #plan (name: string, abort: AbortOptions): Promise<ReadonlyArray<{ cid: string, needs: readonly string[] }>> {
+  /** Reads the current state of a name, and returns its versions and those of them that may be removed. */
+  async #plan (
+    name: string,
+    abort: AbortOptions
+  ): Promise<{ readonly state?: NameState, readonly expendable: readonly Expendable[] }> {
     await catchUp(this.#components, abort)
     await requireSynced(this.#components, abort)
     const state = await readName(this.#components.consensus.log.pinset, name, abort)
-    if (typeof state !== 'object') return []
-    return this.#expendable(state).map(({ version, duplicateOf = state.current }) => ({
-      cid: version.cid,
-      needs: [state.current.cid, duplicateOf.cid]
-    }))
+    return typeof state === 'object' ? { state, expendable: this.#expendable(state) } : { expendable: [] }
   }
 
-  /** Removes the expendable versions of a name. Returns the reason if that is blocked. */
+  /** Removes the expendable versions of a name. Returns the reason if some of them must stay. */
   async #prune (name: string, abort: AbortOptions): Promise<string | undefined> {
     const { consensus: { log: pinLog }, log } = this.#components
-    const planned = await this.#plan(name, abort)
-    const confirmed = new Set<string>()
+    const { state, expendable } = await this.#plan(name, abort)
+    if (state === undefined) return undefined
+    const removable = new Set(expendable.map(({ version }) => version.cid))
+    const reliedOn: string[] = []
     let blocker: string | undefined
-    for (const cid of new Set(planned.flatMap(({ needs }) => needs))) {
-      const replaced = planned.filter(({ needs }) => needs.includes(cid)).map((each) => CID.parse(each.cid))
-      const reason = await this.#whyUnconfirmed(CID.parse(cid), replaced, abort)
-      if (reason === undefined) confirmed.add(cid)
-      // Stop if the first check fails: it is for the current version, on which every removal depends.
-      else if (confirmed.size === 0) return reason
+    // Every removal depends on the current version. That of a duplicate also depends on the version with its content.
+    for (const newer of new Set([state.current, ...expendable.flatMap(({ duplicateOf }) => duplicateOf ?? [])])) {
+      const versions = state.versions.filter(({ content }) => newer === state.current || content === newer.content)
+      const due = new Set(versions.map(({ cid }) => cid).filter((cid) => removable.has(cid)))
+      if (due.size === 0) continue
+      const { kept, reason } = await this.#check(newer, versions, due, abort)
+      for (const cid of kept) removable.delete(cid)
+      reliedOn.push(newer.cid, ...kept)
       blocker ??= reason
     }
-    // Plan again, because the checks can take a long time. The confirmed versions must still exist, and the settings
+    if (removable.size === 0) return blocker
+    // Plan again, because the checks can take a long time. The versions that stay must still exist, and the settings
     // must still allow each removal.
-    const stillDue = new Set((await this.#plan(name, abort)).map(({ cid }) => cid))
-    for (const cid of confirmed) if (!await pinLog.pinset.has(CID.parse(cid), abort)) return undefined
-    const removed = planned.filter(({ cid, needs }) => stillDue.has(cid) && needs.every((each) => confirmed.has(each)))
-    for (const { cid } of removed) await pinLog.delete(CID.parse(cid), abort)
+    const stillDue = (await this.#plan(name, abort)).expendable.map(({ version }) => version.cid)
+    for (const cid of reliedOn) if (!await pinLog.pinset.has(CID.parse(cid), abort)) return undefined
+    const removed = stillDue.filter((cid) => removable.has(cid))
+    for (const cid of removed) await pinLog.delete(CID.parse(cid), abort)
     if (removed.length > 0) log.info(`removed ${plural(removed.length, 'old version')} of ${JSON.stringify(name)}`)
     return blocker
   }
 
   /**
-   * Waits until the minimum number of holders have verified their copies of a version, which permits the removal of the
-   * versions in `replaced`. Returns the reason if too few holders can do so.
-   *
-   * A holder that has no space for the version is excused once another has hashed its copy. It may be full of the very
-   * versions that wait for it.
+   * Decides which of `versions` must stay, given that `newer` replaces those in `due`. None must stay once the minimum
+   * number of holders have verified their copies of `newer`. If only full holders are missing from that number, their
+   * spare versions stay. Otherwise, all stay.
    */
-  async #whyUnconfirmed (cid: CID, replaced: readonly CID[], { signal }: AbortOptions): Promise<string | undefined> {
+  async #check (
+    newer: NameVersion,
+    versions: readonly NameVersion[],
+    due: ReadonlySet<string>,
+    abort: AbortOptions
+  ): Promise<Decision> {
     const { consensus: { log: { pinset } }, clock, log, minimumOfAll } = this.#components
-    const pin = await pinset.get(cid, { signal })
-    if (pin === undefined) return 'The version that replaces them was removed'
-    const holders = this.#holders
-    const [candidates, needed] = isEverywhere(pin)
-      ? [holders.servers(), minimumOfAll?.() ?? 2]
-      : [pin.allocations, Math.max(1, pin.replicationFactorMin)]
-    const hash = !await this.#keepsAllCopies(pin, candidates, replaced, { signal })
-    const confirm = async (count: number, hashes: boolean): Promise<Confirmation> =>
-      await awaitConfirmation({ holders, clock }, cid, candidates, { signal, needed: count, hash: hashes })
-    const { isEnough, confirmed, problems } = await confirm(needed, hash)
-    if (isEnough) return undefined
-    const full = confirmed === 0 ? 0 : await this.#countFull(pin, candidates, { signal })
-    if (full > 0 && confirmed + full >= needed) {
-      const others = await confirm(confirmed, true)
-      if (others.isEnough && others.hashedBy !== undefined) return undefined
+    const pins: Pin[] = []
+    for (const { cid } of versions) {
+      const pin = await pinset.get(CID.parse(cid), abort)
+      if (pin !== undefined) pins.push(pin)
     }
-    log.debug('keeping old versions, because %s is not confirmed: %s', cid, problems.join('; '))
-    const causes = problems.length === 0 ? ['too few of its holders are online'] : problems.slice(0, 3)
-    return `The version that replaces them has ${confirmed} of ${needed} confirmed copies: ${
-      this.#withNames(causes.join('; '))
-    }`
+    const wanted = pins.find(({ cid }) => cid.toString() === newer.cid)
+    if (wanted === undefined) return { kept: [...due], reason: 'The version that replaces them was removed' }
+    const holders = this.#holders
+    const [candidates, needed] = isEverywhere(wanted)
+      ? [holders.servers(), minimumOfAll?.() ?? 2]
+      : [wanted.allocations, Math.max(1, wanted.replicationFactorMin)]
+    const confirm = async (count: number, options: ConfirmOptions): Promise<Confirmation> =>
+      await awaitConfirmation({ holders, clock }, wanted.cid, candidates, { ...abort, ...options, needed: count })
+    const unconfirmed = ({ confirmed, problems }: Confirmation): Decision => {
+      log.debug('keeping old versions, because %s is not confirmed: %s', wanted.cid, problems.join('; '))
+      const causes = problems.length === 0 ? ['too few of its holders are online'] : problems.slice(0, 3)
+      return {
+        kept: [...due],
+        reason: `The version that replaces them has ${confirmed} of ${needed} confirmed copies: ${
+          this.#withNames(causes.join('; '))
+        }. For the remedy, run "pinswarm status"`
+      }
+    }
+    // Blocks are read only if the statuses permit a removal, because a name can stay blocked for months.
+    const reported = await confirm(needed, { byStatus: true })
+    if (reported.isEnough) {
+      const replaced = pins.filter(({ cid }) => due.has(cid.toString()))
+      const checked = await confirm(needed, { hash: !await this.#keepsAllCopies(wanted, candidates, replaced, abort) })
+      return checked.isEnough ? { kept: [] } : unconfirmed(checked)
+    }
+    const { confirmed } = reported
+    const full = confirmed === 0 ? [] : await this.#fullHolders(wanted, candidates, abort)
+    if (confirmed + full.length < needed) return unconfirmed(reported)
+
+    const shortage = { wanted, needed, versions: pins, due }
+    let spares = await this.#spares.find(shortage, false, abort)
+    if ([...due].some((cid) => !spares.some((spare) => spare.cid === cid))) {
+      const checked = await confirm(confirmed, { hash: true })
+      if (!checked.isEnough) return unconfirmed(checked)
+      if (checked.hashedBy === undefined) return unconfirmed(reported)
+      spares = await this.#spares.find(shortage, true, abort)
+    }
+    const overdue = spares.filter(({ cid }) => due.has(cid))
+    return {
+      kept: spares.map(({ cid }) => cid),
+      reason: overdue.length === 0 ? undefined : this.#withNames(shortageReason(confirmed, needed, full, overdue))
+    }
   }
 
-  /** Counts the holders that have no space for a pin. A server with a storage budget need not hold every pin. */
-  async #countFull (pin: Pin, holders: readonly PeerId[], abort: AbortOptions): Promise<number> {
+  /** Returns the holders that have no space for a pin. A server with a storage budget need not hold every pin. */
+  async #fullHolders (pin: Pin, holders: readonly PeerId[], abort: AbortOptions): Promise<readonly PeerId[]> {
     const { monitor } = this.#components
     const requests = statusRequests(this.#components)
-    const responses = await Promise.all(
-      holders.filter((peer) =>
-        isOnline(monitor, peer) && !(isEverywhere(pin) && monitor.latestPing(peer)?.partial === true)
-      )
-        .map(async (peer) => await requests.statuses(peer.toString(), [pin.cid.toString()], abort))
-    )
-    return responses.filter((response) => typeof response !== 'string' && response[0]?.outOfSpace === true).length
+    const isFull = await Promise.all(holders.map(async (peer) => {
+      if (!isOnline(monitor, peer) || (isEverywhere(pin) && monitor.latestPing(peer)?.partial === true)) return false
+      const response = await requests.statuses(peer.toString(), [pin.cid.toString()], abort)
+      return typeof response !== 'string' && response[0]?.outOfSpace === true
+    }))
+    return holders.filter((_, index) => isFull[index])
   }
 
   #withNames (text: string): string {
@@ -193,14 +242,13 @@ export class VersionPruner {
   async #keepsAllCopies (
     pin: Pin,
     candidates: readonly PeerId[],
-    replaced: readonly CID[],
+    replaced: readonly Pin[],
     { signal }: AbortOptions
   ): Promise<boolean> {
-    const { consensus: { log: { pinset } }, monitor, clock } = this.#components
+    const { monitor, clock } = this.#components
     const former = new Map<string, PeerId>()
-    for (const cid of replaced) {
-      const old = await pinset.get(cid, { signal })
-      if (old === undefined || (isEverywhere(old) && !isEverywhere(pin))) return false
+    for (const old of replaced) {
+      if (isEverywhere(old) && !isEverywhere(pin)) return false
       for (const peer of isEverywhere(old) ? onlineServers(monitor) : old.allocations) former.set(peer.toString(), peer)
     }
     const peers = [...former.values()]

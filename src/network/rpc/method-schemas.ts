@@ -153,6 +153,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   }),
   'IPFSConnector.AcceptLoss': method('unary', cid, list(str, maxLostPaths), { maxReply: 8 * mib }),
   'IPFSConnector.Repair': method('stream', dagRoot, int),
+  'IPFSConnector.SpaceWithout': method('unary', list(cid, 2), int),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),
   'Names.Ready': method('unary', empty, empty),

@@ -165,6 +165,11 @@ export interface RpcMethods {
   'IPFSConnector.Repair': Stream<DagRoot, number>
   /** pinswarm servers only: accepts the loss of a pin's blocks that no peer has, and returns the affected paths. */
   'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
+  /**
+   * pinswarm servers only: takes an old version of a name and a newer one, and returns the bytes that the callee could
+   * use for the newer one once the old one is removed. Fails if the callee's store cannot tell.
+   */
+  'IPFSConnector.SpaceWithout': Unary<readonly CID[], number>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
   /** Fails unless the callee can change names now. Only pinswarm servers support the `Names` methods. */
@@ -299,6 +304,7 @@ export const rpcPolicy = {
   'IPFSConnector.Erase': 'trusted',
   'IPFSConnector.AcceptLoss': 'trusted',
   'IPFSConnector.Repair': 'trusted',
+  'IPFSConnector.SpaceWithout': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
   'Names.Ready': 'trusted',

@@ -11,7 +11,7 @@ import { FullPinsets } from './disks/full-pinset.ts'
 import { firstPackSeed, packSteps } from './disks/pack-actions.ts'
 import { PackDisks } from './disks/pack-disks.ts'
 import { StoreFaults, storeFaultsOf } from './disks/store-faults.ts'
-import { EmbeddedIpfs } from './embedded-ipfs.ts'
+import { EmbeddedIpfs, gracePeriod } from './embedded-ipfs.ts'
 import { withSimulatedGlobals } from './globals.ts'
 import { watchBin } from './oracles/bin-oracle.ts'
 import { HealthCheck } from './oracles/health-check.ts'
@@ -60,7 +60,8 @@ export const features = [
   'full-pinset',
   'packs',
   'rollback',
-  'wrong-reads'
+  'wrong-reads',
+  'outgrown'
 ] as const
 export type Feature = typeof features[number]
 
@@ -97,6 +98,8 @@ function stepsOf (
       (member) => names.removeCurrent(member),
       (member) => names.restore(member)
     ],
+    // Retention acts only after a grace period.
+    outgrown: [publish, publish, publish, async () => await cluster.clock.advance(gracePeriod)],
     packs,
     links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
     revocation: [async (member) => await revocations.revoke(member)],
@@ -147,6 +150,8 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
     revocation: [2, 8].includes(seed % 10),
     'full-pinset': [4, 7, 9].includes(seed % 20),
     packs: seed >= firstPackSeed,
+    // Its oracle needs a run in which no fault or user removes a copy, so it must be chosen.
+    outgrown: false,
     ...storeFaultsOf(seed)
   }
   const drawn = features.filter((name) => fixed[name] ?? dice.chance(0.25))
@@ -181,6 +186,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   for (const member of cluster.members) watchBin(member, clock, violate)
   const actions = new Actions(cluster, oracle, files)
   const names = new NameActions(cluster, oracle, actions, violate)
+  if (used.includes('outgrown')) names.useSmallHolders()
   const links = new LinkActions(cluster, actions, files)
   const revocations = new Revocations(cluster, actions, violate)
   const revokes = used.includes('revocation')
@@ -217,6 +223,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await cluster.heal(actions.members)
       for (const member of actions.members) actions.acceptDisk(member)
       await cluster.heal(actions.members)
+      await names.expectSpares()
       const healedAt = clock.now()
       await health.expectRepair()
       agreedAfter = clock.now() - healedAt

@@ -1,5 +1,6 @@
 /** Follows docs/versions.md with two daemons. */
-import { writeFile } from 'node:fs/promises'
+import { randomBytes } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, expect, test, vi } from 'vitest'
 import { temporaryFolder } from '../../node/temporary-folder.ts'
@@ -74,4 +75,24 @@ test('versions that two servers accepted without each other are both kept, throu
   await first.stop('SIGKILL')
   await second.pinswarm('ipfs gc --local')
   expect(await textsOf(second, 'plan')).toEqual(['right', 'left', 'one'])
+})
+
+test('a server that a folder has outgrown keeps its last version, through gc and the loss of the other', async () => {
+  await first.start()
+  await second.pinswarm('settings set storage-limit=10MB')
+  const [album, restored] = [await temporaryFolder(), await temporaryFolder()]
+  const photos = [1, 2, 3, 4, 5, 6].map((number) => ({ file: `${number}.jpg`, bytes: randomBytes(1_000_000) }))
+  for (const { file, bytes } of photos) await writeFile(join(album, file), bytes)
+  const spare = /version (\w+)/.exec(await first.pinswarm(`publish ${album} --name album --keep 2 --wait`))?.[1]
+  await writeFile(join(album, 'film.mp4'), randomBytes(8_000_000))
+  for (const page of ['one', 'two', 'six']) {
+    await writeFile(join(album, 'page'), page)
+    await expect(first.pinswarm(`publish ${album} --name album --wait`)).rejects.toThrow('1 of 2 copies')
+  }
+  // Of the two versions beyond --keep, only the one that the small server lacks is removed.
+  await expect.poll(async () => (await second.client.names.get('album'))?.versions).toHaveLength(3)
+  await second.pinswarm('ipfs gc --local')
+  await first.stop('SIGKILL')
+  await second.pinswarm(`get album@${spare} -o ${join(restored, 'album')}`)
+  for (const { file, bytes } of photos) expect(bytes.equals(await readFile(join(restored, 'album', file)))).toBe(true)
 })

@@ -2,10 +2,12 @@
  * Schedules the garbage collection of the embedded store. Each run, or "pass", measures the reclaimable space and may
  * also free some of it. See docs/storage.md.
  */
+import type { CID } from 'multiformats/cid'
 import { Mutex } from '../../../base/async/mutex.ts'
 import { raceSignal, withAnySignal } from '../../../base/async/signals.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { Wakeable } from '../../../base/async/wakeable-sleep.ts'
+import { replacing } from '../../../base/collections/override-methods.ts'
 import { type AbortOptions, type Clock, errorText, type Logger, monotonicTime } from '../../../base/component.ts'
 import { maxBlockSize } from '../../../model/blocks/block.ts'
 import type { RepoStat } from '../../../model/blocks/connector.ts'
@@ -129,6 +131,21 @@ export class Collector {
       reclaimable: BigInt(reclaimable),
       binSize: BigInt(Math.min(bin, reclaimable))
     }
+  }
+
+  /** Returns the size of the store, with the bytes that would be reclaimable if these roots were unpinned. */
+  async statWithout (roots: readonly CID[], options: AbortOptions): Promise<RepoStat> {
+    const { records, prepare } = this.#components
+    const others = replacing(records, {
+      async *all (abort) {
+        for await (const record of records.all(abort)) if (!roots.some((root) => root.equals(record.cid))) yield record
+      }
+    })
+    return await this.exclusive(options, async (abort) => {
+      await prepare(abort)
+      const { garbage, bin } = await collect({ ...this.#components, records: others }, undefined, abort)
+      return { ...await this.stat(), reclaimable: BigInt(garbage + bin), binSize: BigInt(bin) }
+    })
   }
 
   /** Records that content may have become reclaimable. */

@@ -86,6 +86,16 @@ export class FitCheck {
     this.#undeclared.delete(cid)
   }
 
+  /** The bytes that the running fetches have yet to store. */
+  get outstanding (): number {
+    return [...this.#admitted].reduce((sum, { expected, fetched }) => sum + Math.max(0, expected - fetched), 0)
+  }
+
+  /** Returns each refused pin that needs at most `free` bytes, with the bytes that it needs. */
+  refusedUpTo (free: number): ReadonlyArray<readonly [CID, number]> {
+    return [...this.#refusals].flatMap(([key, { needed }]) => needed <= free ? [[CID.parse(key), needed] as const] : [])
+  }
+
   /** Returns refused pins that together may fit in `free` bytes. A pin is returned only once for each refusal. */
   takeFitting (free: number): readonly CID[] {
     const cids: CID[] = []
@@ -175,9 +185,9 @@ export class FitCheck {
     let missing = trustsLinks ? (declared ?? root.length) - root.length : Infinity
     for (let isMeasured = false; missing > 0; isMeasured = true) {
       const free = Number(freeSpaceOf(await collector.stat()))
-      const others = [...this.#admitted].filter(({ expected, fetched }) => expected > fetched)
-      if (missing + others.reduce((sum, { expected, fetched }) => sum + expected - fetched, 0) <= free) break
+      if (missing + this.outstanding <= free) break
       if (isMeasured) {
+        const others = [...this.#admitted].filter(({ expected, fetched }) => expected > fetched)
         if (others.length === 0) break
         await raceSignal(Promise.race(others.map(async ({ ended }) => await ended.promise)), options.signal)
       }

@@ -190,6 +190,21 @@ export class ServerConnector extends HeliaConnector {
     return paths
   }
 
+  /**
+   * Measures which blocks only these versions use, because their declared sizes also count repeated blocks and those
+   * that other pins share.
+   * @internal
+   */
+  async spaceWithout (versions: readonly CID[], options: AbortOptions): Promise<number> {
+    const nameOf = async (cid: CID): Promise<string | undefined> => (await this.clusterPins?.get(cid, options))?.name
+    const names = new Set(await Promise.all(versions.map(nameOf)))
+    const free = Number(freeSpaceOf(await this.#collector.statWithout(versions, options)))
+    // Other pins that wait for space may take it first. If that is a version of the same name, nothing is lost.
+    let taken = this.#fit.outstanding
+    for (const [cid, needed] of this.#fit.refusedUpTo(free)) if (!names.has(await nameOf(cid))) taken += needed
+    return Math.max(0, free - taken)
+  }
+
   #announceSpace (stat: RepoStat): void {
     const free = Number(freeSpaceOf(stat))
     const cids = this.#fit.takeFitting(free)

@@ -39,6 +39,8 @@ export class BlockDisk {
   isUnknown = false
   /** The storage limit in bytes. */
   capacity = largeDisk
+  /** The storage limit that `heal` restores. */
+  normalCapacity = largeDisk
   /** Called when a write is rejected for lack of space. */
   onFull: () => void = () => {}
   /** The number of blocks that the product has written or deleted. */
@@ -126,7 +128,7 @@ export class BlockDisk {
   }
 
   heal (): void {
-    this.capacity = largeDisk
+    this.capacity = this.normalCapacity
     this.state = 'working'
     this.misread = undefined
   }

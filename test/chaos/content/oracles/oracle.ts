@@ -18,6 +18,7 @@ export type Rule =
   | 'options reset'
   | 'bin'
   | 'names'
+  | 'spare'
   | 'traffic'
   | 'revocation'
 export type Violate = (rule: Rule, text: string) => void

@@ -6,6 +6,7 @@ import type { Names, NameSource, NameVersion } from '../../../../src/content/ver
 import { encodeRecord, versionBlocks, versionOf } from '../../../../src/content/versions/record.ts'
 import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
 import { collect } from '../../../contract/values.ts'
 import {
   added,
@@ -18,14 +19,18 @@ import {
   without
 } from '../../../src/content/versions/versions.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
+import { largeDisk } from '../disks/block-disk.ts'
 import { type EmbeddedIpfs, gracePeriod } from '../embedded-ipfs.ts'
 import type { Oracle, Violate } from '../oracles/oracle.ts'
+import { SpareOracle } from '../oracles/spare-oracle.ts'
 import { type Actions, editorOf, type Member } from './actions.ts'
 import { SimBackup } from './backup.ts'
 import type { SimFile } from './files.ts'
 
 const name = 'folder'
 const keep = 2
+const styles = ['upload', 'put', 'put', 'move', 'move', 'remove', 'rollback']
+const growingStyles = ['upload', 'put', 'put', 'put', 'put', 'put', 'put', 'remove', 'rollback']
 /** All uploads have these files, and the folders above them. */
 const shared = { index: 'same', 'lib/one': 'first', 'lib/deep/two': 'second' }
 
@@ -33,6 +38,9 @@ export function namesOf ({ names }: Pick<Peer, 'names'>): Names {
   if (names === undefined) throw new Error('the peer has no pin editor')
   return names
 }
+
+const keysOf = (version: NameVersion, content: readonly Block[]): readonly string[] =>
+  [...content, ...Object.values(versionBlocks(encodeRecord(version), version))].map(({ cid }) => blockKey(cid))
 
 /** Describes a version with these files, so that its copies can be counted. */
 export async function versionFile (version: NameVersion, files: Files): Promise<SimFile> {
@@ -65,45 +73,69 @@ export class NameActions {
   readonly #oracle: Oracle
   readonly #actions: Actions
   readonly #violate: Violate
-  /** The files of each content that was requested, by CID. */
-  readonly #contents = new Map<string, Files>()
+  /** The files and the blocks of each content that was requested, by CID. */
+  readonly #contents = new Map<string, { readonly files: Files, readonly blocks: readonly Block[] }>()
   /** Each version that has been in a pinset, with the real time at which it first was, by CID. */
   readonly #versions = new Map<string, NameVersion & { readonly writtenAt: number }>()
   readonly #acknowledged = new Map<string, SimFile>()
   readonly #removed = new Set<string>()
   readonly #backup = new SimBackup()
   #requests = 0
+  /** Set if the folder outgrows some holders. All versions then have the same replication factor. */
+  #growth: { readonly copies: number, readonly oracle: SpareOracle } | undefined
 
   constructor (cluster: SimCluster<EmbeddedIpfs>, oracle: Oracle, actions: Actions, violate: Violate) {
     this.#cluster = cluster
     this.#oracle = oracle
     this.#actions = actions
     this.#violate = violate
-    for (const { ipfs } of cluster.members) ipfs.onCreated = (peer) => this.#observe(peer)
+    for (const member of cluster.members) member.ipfs.onCreated = (peer) => this.#observe(member, peer)
+  }
+
+  /** Gives all members but the first a small store, and makes the files of later versions large enough to fill it. */
+  useSmallHolders (): void {
+    const { dice, members } = this.#cluster
+    for (const { name: machine, ipfs: { blocks } } of members.slice(1)) {
+      blocks.capacity = blocks.normalCapacity = dice.of([25_000, 35_000, 45_000])
+      this.#cluster.note(`the storage limit of ${machine} is ${blocks.capacity} bytes`)
+    }
+    this.#growth = { copies: dice.of([-1, 2]), oracle: new SpareOracle(members, 2, this.#violate) }
+  }
+
+  /** After the faults, fails if retention has cost a spare copy for good. Then gives the small holders more space. */
+  async expectSpares (): Promise<void> {
+    const { oracle } = this.#growth ?? {}
+    if (oracle === undefined) return
+    await this.#cluster.clock.advance(2 * gracePeriod)
+    await this.#cluster.within(async () => oracle.hasRecovered(), 3 * gracePeriod, 10_000)
+    oracle.expectRecovered()
+    for (const { ipfs: { blocks } } of this.#cluster.members) blocks.capacity = blocks.normalCapacity = largeDisk
   }
 
   publish (member: Member): void {
     const { dice, clock } = this.#cluster
     const [request, style, pick] = [
       `${++this.#requests}`,
-      dice.of(['upload', 'put', 'put', 'move', 'move', 'remove', 'rollback']),
+      dice.of(this.#growth === undefined ? styles : growingStyles),
       dice.number()
     ]
-    const change = { [`docs/${dice.below(3)}`]: `text ${request}` }
-    const copies = dice.of([-1, 1, 2, 2])
+    const size = this.#growth === undefined ? 0 : dice.of([12_000, 18_000, 24_000])
+    const change = { [`docs/${dice.below(size === 0 ? 3 : 8)}`]: `text ${request}`.padEnd(size) }
+    const copies = this.#growth?.copies ?? dice.of([-1, 1, 2, 2])
     this.#actions.run(member, `publish version ${request} (${style})`, async ({ peer, life }) => {
       const [names, begun] = [namesOf(peer), clock.now()]
       const state = await names.get(name)
       const base = style === 'rollback' ? state?.versions[Math.floor(pick * state.versions.length)] : state?.current
       const isUpload = base === undefined || style === 'upload'
-      const before = this.#contents.get(base?.content ?? '')
+      const before = this.#contents.get(base?.content ?? '')?.files
       const [files, source]: [Files, NameSource] = isUpload
         ? [withFolders({ ...shared, ...change }), folder({ ...shared, ...change })]
         : style === 'rollback'
         ? [{ ...before }, { kind: 'path', path: base.content }]
         : editOf(style, { ...before }, change, pick, request)
-      const content = (await added(files)).cid.toString()
-      this.#contents.set(content, files)
+      const { cid: root, blocks } = await added(files)
+      const content = root.toString()
+      this.#contents.set(content, { files, blocks })
       const { version, changed } = await names.publish(name, source, {
         request,
         keep,
@@ -166,10 +198,13 @@ export class NameActions {
     }
   }
 
-  #observe (peer: Peer): void {
+  #observe (member: Member, peer: Peer): void {
     peer.addEventListener('pin:added', ({ detail }) => {
       const version = versionOf(detail)
-      if (version === undefined || this.#versions.has(version.cid)) return
+      if (version === undefined) return
+      const { blocks = [] } = this.#contents.get(version.content) ?? {}
+      if (!this.#removed.has(version.cid)) this.#growth?.oracle.pinned(member, detail, keysOf(version, blocks))
+      if (this.#versions.has(version.cid)) return
       this.#versions.set(version.cid, { ...version, writtenAt: this.#cluster.clock.now() })
     })
     peer.addEventListener('pin:removed', ({ detail }) => {
@@ -181,6 +216,7 @@ export class NameActions {
   #pruned (version: NameVersion): void {
     const text = `retention removed version ${version.request}`
     this.#cluster.note(text)
+    this.#growth?.oracle.removed(version.cid, text)
     const newer = [...this.#versions.values()].filter(({ cid, number }) =>
       cid !== version.cid && number >= version.number
     )
