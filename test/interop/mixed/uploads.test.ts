@@ -10,7 +10,8 @@ test.runIf(has('go'))(
   `uploads wait for a new Go peer, and avoid one that stopped after its last ping${needs('go')}`,
   async () => {
     // The last peer is alone in its group, so it is chosen for every file with two copies.
-    const leaving = { CLUSTER_TAGS_TAGS: 'group:other', CLUSTER_DISK_METRICTTL: '60s', CLUSTER_TAGS_METRICTTL: '60s' }
+    // Its metrics outlast its ping.
+    const leaving = { CLUSTER_TAGS_TAGS: 'group:other', CLUSTER_DISK_METRICTTL: '20s', CLUSTER_TAGS_METRICTTL: '20s' }
     const cluster = await startMixed([
       { name: 'ours', side: 'ours', ipfs: 'helia' },
       { name: 'stays', side: 'go', ipfs: 'stand-in' },
