@@ -1,5 +1,13 @@
 /** Ends a command that stores content with the verdict that `pinswarm ls` would give about that content. */
-import { awaitVerdict, checkFiles, isConclusive, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
+import {
+  awaitVerdict,
+  checkFiles,
+  doubtText,
+  isConclusive,
+  type Shortage,
+  shortageText,
+  type Verdict
+} from '../../../src/api/client/verdict.ts'
 import { within } from '../../../src/base/async/signals.ts'
 import { systemClock } from '../../../src/base/component.ts'
 import { formatCount } from '../../../src/base/encoding/counts.ts'
@@ -11,10 +19,11 @@ import { type CtlContext, DamageError } from './command.ts'
 import { isInteractive, statusLine } from './progress.ts'
 
 export type VerdictContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
-type Shortage = Omit<Verdict, 'unknown'>
 
 /** How long a command that does not wait may take for each check of its files, in ms. A holder may be hanging. */
 const checkTimeout = 3000
+
+const keepOriginal = 'Keep your own copy until "pinswarm ls" shows the content as safe'
 
 /** Describes the missing copies, and what happens next. */
 function describe (shortage: Shortage): string {
@@ -30,7 +39,7 @@ function describe (shortage: Shortage): string {
         'If repair is on, it adds the copies to new machines, which can take 20 minutes to start'
       ]
       : [],
-    'Keep your own copy until "pinswarm ls" shows the content as safe'
+    keepOriginal
   ].join('. ')
 }
 
@@ -49,7 +58,13 @@ export async function warnIfShort (context: VerdictContext, cids: readonly strin
   if (check !== undefined) warnOfShortage(context, { ...check, total: cids.length, short: check.files.filter(isShort) })
 }
 
-/** Like `awaitVerdict`, with a status line on a terminal, and a note if the server cannot tell. */
+/** Returns true if a server that can check copies has not decided on every file. */
+const isDoubtful = (verdict: Verdict): boolean => verdict.untrusted !== true && !isConclusive(verdict)
+
+const problemText = (verdict: Verdict): string | undefined =>
+  verdict.short.length > 0 ? shortageText(verdict) : isDoubtful(verdict) ? doubtText(verdict) : undefined
+
+/** Like `awaitVerdict`, with a status line on a terminal, and a warning if the server may not check copies. */
 export async function verdictOf (
   { client, signal, err }: VerdictContext,
   cids: readonly string[],
@@ -58,7 +73,7 @@ export async function verdictOf (
   const line = isAlone && isInteractive() ? statusLine(err) : undefined
   let reported = ''
   const onWait = (count: number, verdict: Verdict): void => {
-    const reason = persists && verdict.short.length > 0 ? shortageText(verdict) : reported
+    const reason = (persists ? problemText(verdict) : undefined) ?? reported
     if (reason !== reported) {
       line?.clear()
       err(`waiting: ${printable(reported = reason)}\n`)
@@ -66,7 +81,7 @@ export async function verdictOf (
     line?.update(`Waiting for copies: ${formatCount(count)} left`)
   }
   const verdict = await awaitVerdict(client, cids, { signal, persists, onWait }).finally(line?.clear)
-  if (verdict !== undefined && verdict.unknown > 0) {
+  if (verdict?.untrusted === true && !isConclusive(verdict)) {
     err(
       `warning: this machine cannot tell whether the content has enough copies. For the reason, run: pinswarm status\n`
     )
@@ -74,16 +89,34 @@ export async function verdictOf (
   return verdict
 }
 
-/** Returns the error, with exit code 4, for content that lacks copies. */
-export const shortageError = (shortage: Shortage): Error => new DamageError(describe(shortage))
+/**
+ * Returns the error, with exit code 4, for content that lacks copies or is not known to have them. Returns undefined if
+ * the content is safe, or if no check is possible.
+ */
+export function verdictError (verdict: Verdict | undefined): Error | undefined {
+  if (verdict === undefined) return undefined
+  if (verdict.short.length > 0) return new DamageError(describe(verdict))
+  if (!isDoubtful(verdict)) return undefined
+  const advice = verdict.unknown.length > 0
+    ? 'For details, run "pinswarm status"'
+    : 'It may have expired or been removed'
+  return new DamageError(`${doubtText(verdict)}. ${advice}. ${keepOriginal}`)
+}
 
 /**
- * Waits until these pins are safe. Throws DamageError if no online machine can supply a missing copy. Returns false if
- * the server or the token cannot give a verdict. `ipfs-cluster-ctl` only warns, because it has Go's exit codes.
+ * Waits until these pins are safe, and throws the error of `verdictError` if they are not. Returns false if no check is
+ * possible. `ipfs-cluster-ctl` only warns, because it has Go's exit codes. The pins in `temporary` may have left the
+ * pinset by now.
  */
-export async function requireSafe (context: VerdictContext, cids: readonly string[]): Promise<boolean> {
+export async function requireSafe (
+  context: VerdictContext,
+  cids: readonly string[],
+  temporary: ReadonlySet<string> = new Set()
+): Promise<boolean> {
   if (!isPinswarm(context.program)) return await warnIfShort(context, cids).then(() => false)
-  const verdict = await verdictOf(context, cids)
-  if (verdict !== undefined && verdict.short.length > 0) throw shortageError(verdict)
+  const found = await verdictOf(context, cids)
+  const verdict = found && { ...found, absent: found.absent.filter((cid) => !temporary.has(cid)) }
+  const error = verdictError(verdict)
+  if (error !== undefined) throw error
   return isConclusive(verdict)
 }

@@ -16,7 +16,7 @@ import { duration } from './duration-flags.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
 import { isInteractive, waitBar } from './progress.ts'
-import { shortageError, type VerdictContext, verdictOf, warnIfShort } from './verdict.ts'
+import { type VerdictContext, verdictError, verdictOf, warnIfShort } from './verdict.ts'
 
 export const waitFlags = {
   noStatus: toggle('print the options of the file instead of its status', 'ns'),
@@ -134,7 +134,7 @@ export interface SafeWait {
   readonly isAlone?: boolean
   /** True if the content was just uploaded. A holder's error may then be older than the upload. @default false */
   readonly isUploaded?: boolean
-  /** The error of an upload that reached too few machines. It is thrown if the server gives no verdict. */
+  /** The error of an upload that reached too few machines. It is thrown if no check is possible. */
   readonly uploadError?: Error | undefined
 }
 
@@ -143,7 +143,8 @@ export const isShortUpload = (error: unknown): error is Error => errorCodeOf(err
 
 /**
  * Waits as `waitUntil` does for `pinned`, and then until the content is safe. Without a timeout, throws DamageError if
- * no online machine can supply a missing copy. `ipfs-cluster-ctl` only warns of that, because it has Go's exit codes.
+ * no online machine can supply a missing copy, or confirm it. `ipfs-cluster-ctl` only warns, because it has Go's exit
+ * codes.
  */
 export async function waitUntilSafe (
   context: VerdictContext,
@@ -165,10 +166,13 @@ export async function waitUntilSafe (
     if (hasFailed && !isUploaded && !mayHaveCopy(outcome.status)) throw outcome
     goal = 'safe'
     const verdict = await verdictOf(limited, [cid], { persists: timeout > 0, isAlone })
-    if (uploadError !== undefined && !isConclusive(verdict)) throw uploadError
-    const [short] = verdict?.short ?? []
-    if (hasFailed && (verdict === undefined || short?.state === 'unavailable')) throw outcome
-    if (verdict !== undefined && short !== undefined) throw shortageError(verdict)
+    const unsafe = verdictError(verdict)
+    if (uploadError !== undefined && !isConclusive(verdict)) {
+      if (unsafe === undefined) throw uploadError
+      context.err(`warning: ${printable(uploadError.message)}\n`)
+    }
+    if (hasFailed && (verdict === undefined || verdict.short[0]?.state === 'unavailable')) throw outcome
+    if (unsafe !== undefined) throw unsafe
     goal = 'pinned'
     if (!hasFailed) return outcome
     return await untilPinned().catch((error: unknown) => {

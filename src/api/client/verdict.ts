@@ -2,28 +2,37 @@
 import { type AbortOptions, type Clock, monotonicTime, systemClock } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
-import type { FileCheck, FileCheckRequest, InventoryFile } from '../../features/repair/inventory/report.ts'
+import type {
+  FileCheck,
+  FileCheckRequest,
+  InventoryFile,
+  MissingReason
+} from '../../features/repair/inventory/report.ts'
 import { hasReason, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import { isRouteUnavailable } from '../errors.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
 
-export interface Verdict extends Pick<FileCheck, 'peernames'> {
+export interface Verdict extends Pick<FileCheck, 'peernames' | 'untrusted'> {
   /** The files that lack copies, even if all online holders finish fetching them. */
   readonly short: readonly InventoryFile[]
   /** The number of files that were checked. */
   readonly total: number
-  /** The number of files whose state the server cannot tell. */
-  readonly unknown: number
+  /** The files whose state the server cannot tell. */
+  readonly unknown: readonly InventoryFile[]
+  /** The CIDs that the server does not have in its pinset. */
+  readonly absent: readonly string[]
 }
 
+export type Shortage = Pick<Verdict, 'short' | 'total' | 'peernames'>
+
 /** Returns true if the server could tell the state of every file. */
-export const isConclusive = (verdict: Verdict | undefined): verdict is Verdict & { readonly unknown: 0 } =>
-  verdict?.unknown === 0
+export const isConclusive = (verdict: Verdict | undefined): boolean =>
+  verdict?.unknown.length === 0 && verdict.absent.length === 0
 
 export interface VerdictOptions extends AbortOptions {
-  /** Whether to keep waiting for a copy that no online machine can supply. @default false */
+  /** Whether to keep waiting for a copy that no online machine can supply or confirm. @default false */
   readonly persists?: boolean | undefined
   /** Called with the number of files that are still awaited, and the verdict so far. */
   readonly onWait?: ((count: number, verdict: Verdict) => void) | undefined
@@ -57,7 +66,8 @@ export async function checkFiles (
   return {
     caveats: [...new Set(checks.flatMap(({ caveats }) => caveats))],
     files: checks.flatMap(({ files }) => files),
-    peernames: Object.fromEntries(checks.flatMap(({ peernames }) => Object.entries(peernames)))
+    peernames: Object.fromEntries(checks.flatMap(({ peernames }) => Object.entries(peernames))),
+    untrusted: checks.some(({ untrusted }) => untrusted)
   }
 }
 
@@ -70,8 +80,9 @@ export async function awaitVerdict (
   cids: readonly string[],
   { persists = false, onWait, interval = 1000, clock = systemClock, signal }: VerdictOptions
 ): Promise<Verdict | undefined> {
-  let unknown = 0
+  const absent: string[] = []
   const failedAt = new Map<string, number>()
+  let wasUnknown = new Set<string>()
   for (let open = [...new Set(cids)];;) {
     const started = monotonicTime(clock)
     const check = await checkFiles(client, { cids: open, settle: true }, { signal })
@@ -84,20 +95,26 @@ export async function awaitVerdict (
     }
     const awaited: string[] = []
     const short: InventoryFile[] = []
+    const unknown: InventoryFile[] = []
     for (const cid of open) {
       const file = files.get(cid)
-      if (file === undefined || file.state === 'unknown') {
-        if (file === undefined ? mayRecover(cid) : willKnow) awaited.push(cid)
-        else unknown++
+      if (file === undefined) (mayRecover(cid) ? awaited : absent).push(cid)
+      else if (file.state === 'unknown') {
+        // One such result is not final, because a holder that comes online during a check is not asked.
+        if (willKnow || (!wasUnknown.has(cid) && check.untrusted !== true)) awaited.push(cid)
+        else unknown.push(file)
       } else if (file.state === 'pending') awaited.push(cid)
       else if (file.state === 'safe') continue
       else if (hasReason(file, 'fetching') || (hasReason(file, 'error') && mayRecover(cid))) awaited.push(cid)
       else short.push(file)
     }
-    const verdict = { short, total: cids.length, unknown, peernames: check.peernames }
-    if (awaited.length === 0 && (short.length === 0 || !persists)) return verdict
-    // The files that lack copies are checked again too, so that the final verdict is current.
-    open = [...awaited, ...short.map(({ cid }) => cid)]
+    const { peernames, untrusted } = check
+    const verdict = { short, total: cids.length, unknown, absent, peernames, untrusted }
+    const mayImprove = short.length > 0 || (unknown.length > 0 && untrusted !== true)
+    if (awaited.length === 0 && !(persists && mayImprove)) return verdict
+    wasUnknown = new Set(willKnow ? [] : open.filter((cid) => files.get(cid)?.state === 'unknown'))
+    // The files that are not safe are checked again too, so that the final verdict is current.
+    open = [...awaited, ...[...short, ...unknown].map(({ cid }) => cid)]
     onWait?.(open.length, verdict)
     // Rest for as long as the check took, so that a long list does not keep the holders from fetching.
     await clock.sleep(Math.max(interval, monotonicTime(clock) - started), { signal })
@@ -124,14 +141,35 @@ function copiesText ({ kind, named, copies, minimum, missing }: InventoryFile, t
   }`
 }
 
+/** Returns a clause about the holders whose copies are missing for a reason, or no clause if there are none. */
+function holdersClause (
+  files: readonly InventoryFile[],
+  peernames: Verdict['peernames'],
+  [reason, one, many]: readonly [MissingReason, string, string]
+): readonly string[] {
+  const peers = new Set(files.flatMap(({ missing }) => Object.keys(missing).filter((id) => missing[id] === reason)))
+  const [first] = peers
+  if (first === undefined) return []
+  return [peers.size === 1 ? `${machineName(first, peernames[first])} ${one}` : `${peers.size} machines ${many}`]
+}
+
+/** Returns a clause that says why a verdict is not conclusive. */
+export function doubtText ({ unknown, absent, total, peernames }: Verdict): string {
+  const subject = (count: number): string => total === 1 ? 'the content' : `${count} of ${total} items`
+  if (unknown.length === 0) return `the server does not list ${subject(absent.length)} as pinned`
+  const [cause] = holdersClause(unknown, peernames, [
+    'unverified',
+    'has not confirmed its copy',
+    'have not confirmed their copies'
+  ])
+  return `the server cannot tell whether there are enough copies of ${subject(unknown.length)}${
+    cause === undefined ? '' : `, because ${cause}`
+  }`
+}
+
 /** Returns a clause such as `the content has 1 of 2 copies, because attic is offline`. `short` must not be empty. */
-export function shortageText ({ short, total, peernames }: Omit<Verdict, 'unknown'>): string {
-  const causes = reasonTexts.flatMap(([reason, one, many]) => {
-    const peers = new Set(short.flatMap(({ missing }) => Object.keys(missing).filter((id) => missing[id] === reason)))
-    const [first] = peers
-    if (first === undefined) return []
-    return peers.size === 1 ? `${machineName(first, peernames[first])} ${one}` : `${peers.size} machines ${many}`
-  })
+export function shortageText ({ short, total, peernames }: Shortage): string {
+  const causes = reasonTexts.flatMap((texts) => holdersClause(short, peernames, texts))
   const items = short.filter(({ kind }) => kind !== 'part')
   const [only = short[0]] = items
   const subject = items.length > 1 || only === undefined
@@ -154,10 +192,11 @@ export class NotSafeError extends Error {
 /** Resolves once the file is safe. Throws NotSafeError if it cannot become safe now, or if the server cannot tell. */
 export async function untilSafe (client: JsonClient, cid: string, options: VerdictOptions): Promise<void> {
   const verdict = await awaitVerdict(client, [cid], options)
-  if (!isConclusive(verdict)) {
+  if (verdict === undefined || (verdict.untrusted === true && !isConclusive(verdict))) {
     throw new NotSafeError(
       `cannot tell whether ${cid} is safe. That needs a trusted server with pinswarm 0.6.0 or later, and the scope read`
     )
   }
+  if (!isConclusive(verdict)) throw new NotSafeError(`cannot tell whether ${cid} is safe: ${doubtText(verdict)}`)
   if (verdict.short.length > 0) throw new NotSafeError(`${cid} is not safe: ${shortageText(verdict)}`, verdict.short[0])
 }

@@ -81,7 +81,8 @@ const inventoryFile: Codec<InventoryFile> = object({
 const fileCheck: Codec<FileCheck> = object({
   caveats,
   files: listOf(inventoryFile).about('omits a CID that is not pinned'),
-  peernames: mapOf(text).about('the names of the holders whose copies are missing, by peer ID')
+  peernames: mapOf(text).about('the names of the holders whose copies are missing, by peer ID'),
+  untrusted: optional(boolean).about('the peer cannot check copies, because the other servers do not trust it')
 }).about({ title: 'FileCheck' })
 
 export const replicationApi = define({

@@ -124,10 +124,10 @@ export class InventoryService {
 
   /** Returns the current entries of a few files. Its cost does not depend on the size of the pinset. */
   async check ({ cids, sizes, settle }: FileCheckRequest, { signal }: AbortOptions = {}): Promise<FileCheck> {
-    const { consensus: { log }, checkPinset, caveats, members } = this.#components
+    const { consensus: { log }, options, checkPinset, caveats, members } = this.#components
     if (settle === true) await log.settled()
     await checkPinset()
-    const table = await checkFiles(
+    const { table, awaitsHolder, isRefused, isMostlyRefused } = await checkFiles(
       {
         host: this.#host.survey,
         pinset: log.pinset,
@@ -144,9 +144,11 @@ export class InventoryService {
     const lacking = new Set(files.flatMap(({ missing }) => Object.keys(missing)))
     const names = lacking.size === 0 ? [] : members().map(({ id, name }) => [id.toString(), name] as const)
     return {
-      caveats: caveats(table.wasLagging),
+      // The wait for a holder may have ended since the assessment, or have begun long after the start.
+      caveats: [...new Set([...awaitsHolder ? ['starting' as const] : [], ...caveats(table.wasLagging)])],
       files,
-      peernames: Object.fromEntries(names.filter(([id]) => lacking.has(id)))
+      peernames: Object.fromEntries(names.filter(([id]) => lacking.has(id))),
+      ...isRefused && (options.followerMode || isMostlyRefused) && { untrusted: true }
     }
   }
 

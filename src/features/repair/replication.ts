@@ -75,6 +75,8 @@ export class Replication implements ReplicationService {
   readonly #repair: Repair | undefined
   readonly #warnings: ReplicationWarnings
   #startedAt = Infinity
+  /** True once every member that was known during the start has sent a ping, or counts as offline. */
+  #hasMetMembers = false
   /** The report of the last periodic check, and the monotonic time of its expiry. Undefined if that check failed. */
   #checked: { readonly report: ReplicationReport, readonly expiresAt: number } | undefined
   /** The result of the last request for the report of another peer. */
@@ -385,13 +387,20 @@ export class Replication implements ReplicationService {
     return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
   }
 
+  /** Returns true until no member is awaited after the start. `Members` times that by itself, and may take longer. */
+  #isMeetingMembers (): boolean {
+    if (this.#isStarting()) return true
+    this.#hasMetMembers ||= this.#components.members().every(({ state }) => state !== 'awaited')
+    return !this.#hasMetMembers
+  }
+
   /**
    * Returns the reasons why a result may be wrong. Pass `wasLagging` if the result was computed while this peer lagged:
    * it then gets `catching_up`, even if this peer has caught up since.
    */
   #caveats (wasLagging = false): readonly ReplicationCaveat[] {
     const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
-    const starting = this.#isStarting()
+    const starting = this.#isMeetingMembers()
     const lag = this.lagWatch.lag?.state ?? (wasLagging ? 'catching_up' : undefined)
     const applies = {
       starting,

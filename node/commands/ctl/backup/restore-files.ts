@@ -95,6 +95,8 @@ export async function restoreFiles (
   const uploaded: string[] = []
   /** The CIDs of the selected files that are in the cluster now. */
   const stored = new Set<string>()
+  /** The CIDs that retention or an expiry may remove again during a long restore. */
+  const temporary = new Set<string>()
   const restoredVersions = new VersionCount()
   const byOutcome = new Map(Object.keys(counts).map((outcome) => [outcome, new VersionCount()]))
   let sharedFiles = 0
@@ -125,6 +127,7 @@ export async function restoreFiles (
             counts[outcome]++
             byOutcome.get(outcome)?.add(pin)
             if (outcome !== 'expired' && outcome !== 'skipped') stored.add(pin.cid.toString())
+            if (isNameVersion(pin) || pin.expireAt !== undefined) temporary.add(pin.cid.toString())
             if (['restored', 'too_few_copies', 'repaired'].includes(outcome)) uploaded.push(pin.cid.toString())
             if (outcome !== 'restored' && outcome !== 'too_few_copies') return
             restoredVersions.add(pin)
@@ -182,7 +185,7 @@ export async function restoreFiles (
   }
   if (hasDamagedList) throw damagedList()
   for (const { version } of versions.separate) if (stored.delete(version.cid)) stored.add(version.content)
-  if (!await requireSafe(context, [...stored]) && counts.too_few_copies > 0) {
+  if (!await requireSafe(context, [...stored], temporary) && counts.too_few_copies > 0) {
     throw new DamageError(
       `${
         some('too_few_copies', 'has', 'have', 'restored ')

@@ -45,7 +45,7 @@ const flags = {
   allocations,
   noPin: toggle('store the blocks without pinning them'),
   wait: toggle(
-    'wait until enough machines have stored the content. pinswarm exits with 4 if no online machine can take a missing copy'
+    'wait until enough machines have stored the content. pinswarm exits with 4 if no online machine can take a missing copy, or confirm it'
   ),
   waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt'),
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),

@@ -10,7 +10,7 @@ import { DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { wrapped } from '../format/table.ts'
 import { PartlyFailedError } from '../many.ts'
-import { shortageError, type VerdictContext, verdictOf } from '../verdict.ts'
+import { type VerdictContext, verdictError, verdictOf } from '../verdict.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import { leftoverJson, type Leftovers, leftoverText, obstacles } from './leftovers.ts'
@@ -110,7 +110,7 @@ function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonl
 /** Waits until these pins are safe. Returns the error for exit code 4 if they are not, or if the server cannot tell. */
 export async function safetyError (context: VerdictContext, cids: readonly string[]): Promise<Error | undefined> {
   const verdict = await verdictOf(context, cids)
-  if (verdict !== undefined && verdict.short.length > 0) return shortageError(verdict)
+  if (verdict !== undefined && verdict.short.length > 0) return verdictError(verdict)
   if (isConclusive(verdict)) return undefined
   const remedy = verdict === undefined ? 'with a server that runs pinswarm 0.6.0 or later' : 'when it can tell'
   return new DamageError(

@@ -15,7 +15,7 @@ import { addressOf } from '../lookup/address.ts'
 import { findName, type PublishContext } from '../lookup/requests.ts'
 import { repairCopies } from '../repair-copies.ts'
 import type { Totals } from '../upload/files.ts'
-import { shortageError, verdictOf, warnIfShort, warnOfShortage } from '../verdict.ts'
+import { verdictError, verdictOf, warnIfShort, warnOfShortage } from '../verdict.ts'
 import { isShortUpload, waitUntilSafe } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
 
@@ -88,11 +88,13 @@ const minimumOf = async ({ client, signal }: PublishContext, cid: string): Promi
  */
 async function requireUploaded (context: PublishContext, cid: string): Promise<void> {
   const verdict = await verdictOf(context, [cid])
-  const [file] = verdict?.short ?? []
-  if (verdict === undefined || file === undefined) return
+  const error = verdictError(verdict)
+  if (verdict === undefined || error === undefined) return
+  const [file] = verdict.short
+  if (file === undefined) throw error
   const onlySkips = file.state === 'at_risk'
     && Object.values(file.missing).every((reason) => reason === 'offline' || reason === 'unresponsive')
   const isOldVersion = file.state === 'at_risk' && (file.named?.degraded ?? 0) > 0
   if (isOldVersion || (onlySkips && await minimumOf(context, cid) < 0)) return warnOfShortage(context, verdict)
-  throw shortageError(verdict)
+  throw error
 }

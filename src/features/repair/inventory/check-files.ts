@@ -21,6 +21,17 @@ export interface CheckComponents {
   readonly timing: Timing
 }
 
+export interface CheckedFiles {
+  /** It also has the other versions of the files' names. */
+  readonly table: FileTable
+  /** True if a copy is `unverified` only because the first ping of its holder is still awaited. */
+  readonly awaitsHolder: boolean
+  /** True if a holder refused the status request. */
+  readonly isRefused: boolean
+  /** True if most of the other online servers did. */
+  readonly isMostlyRefused: boolean
+}
+
 /** Returns the pins of these CIDs. A version brings all versions of its name, because they decide the name's state. */
 async function pinsOf (
   { pinset }: CheckComponents,
@@ -35,12 +46,12 @@ async function pinsOf (
   return [...pins.values()]
 }
 
-/** Asks the holders of these CIDs about their copies. The result also has the other versions of their names. */
+/** Asks the holders of these CIDs about their copies. */
 export async function checkFiles (
   components: CheckComponents,
   cids: readonly string[],
   options: AbortOptions
-): Promise<FileTable> {
+): Promise<CheckedFiles> {
   const { host, requests, sizes, timing } = components
   const [view, table, now] = [new ClusterView(host, timing), new FileTable(host, sizes), host.clock.now()]
   const all = await pinsOf(components, cids, options)
@@ -49,7 +60,10 @@ export async function checkFiles (
     await Promise.all(roots.map(async (root) => [root, await host.partsOf?.(root, options)] as const))
   )
   const parts = [...lists.values()].flat().filter((part) => part !== undefined)
-  await view.ask(requests, [...pins, ...parts], options)
+  const asked = [...pins, ...parts]
+  await view.ask(requests, asked, options)
+  const awaitsHolder = asked.flatMap((pin) => view.allHoldersOf(pin))
+    .some((peer) => view.peers.get(peer)?.awaited ?? view.problemOf(peer) === 'unverified')
   table.begin(view)
   await table.add([
     ...pins.map((pin) => ({ pin, assessment: view.assess(pin) })),
@@ -59,5 +73,6 @@ export async function checkFiles (
     }))
   ], options)
   await table.end(options)
-  return table
+  const isRefused = [...view.statuses.failures.values()].includes('refused')
+  return { table, awaitsHolder, isRefused, isMostlyRefused: view.isMostlyRefused() }
 }

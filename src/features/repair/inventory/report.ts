@@ -140,6 +140,8 @@ export interface FileCheck extends Pick<Inventory, 'caveats'> {
   readonly files: readonly InventoryFile[]
   /** The known names of the holders whose copies are missing, by peer ID. */
   readonly peernames: Readonly<Record<string, string>>
+  /** True if the server cannot check copies, because the other servers do not trust it. Absent before 0.7.0. */
+  readonly untrusted?: boolean | undefined
 }
 
 export interface InventorySource {

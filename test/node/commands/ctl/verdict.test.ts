@@ -14,15 +14,29 @@ import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { FewerCopiesError } from '../../../../src/base/errors.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
-import { publisher } from './publish/publisher.ts'
+import { failure, publisher } from './publish/publisher.ts'
 
-/** Starts a server that reports every file in this state. If it is `unsupported`, the server acts as 0.5.0 does. */
-async function serverThatReports (state: 'safe' | 'unknown' | 'unsupported') {
+/**
+ * `starting` and `untrusted` are the state `unknown` with that reason. With `unsupported`, the server acts as 0.5.0
+ * does.
+ */
+type Report = 'safe' | 'at_risk' | 'unknown' | 'starting' | 'untrusted' | 'unsupported'
+
+/** Starts a server that gives these reports about every file in turn, and then repeats the last one. */
+async function serverThatReports (last: Report, earlier: Report[] = []) {
   const server = await publisher()
   const check = handle(replicationApi.checkFiles, async (_, { cids = '' }) => {
-    if (state === 'unsupported') throw new ApiError(404, 'not found')
-    const file = { kind: 'file', size: 1, state, copies: 2, minimum: 2, missing: {} } as const
-    return { caveats: [], files: cids.split(',').map((cid) => ({ ...file, cid })), peernames: {} }
+    const report = earlier.shift() ?? last
+    if (report === 'unsupported') throw new ApiError(404, 'not found')
+    const state = report === 'starting' || report === 'untrusted' ? 'unknown' : report
+    const missing = state === 'safe' ? {} : { id: state === 'unknown' ? 'unverified' : 'offline' } as const
+    const file = { kind: 'file', size: 1, state, copies: state === 'safe' ? 2 : 1, minimum: 2, missing } as const
+    return {
+      caveats: report === 'starting' ? [report] : [],
+      files: cids.split(',').map((cid) => ({ ...file, cid })),
+      peernames: { id: 'attic' },
+      untrusted: report === 'untrusted'
+    }
   })
   const routes = [check, ...nameRoutes]
   const { host, base } = await serveApi(createApi(server.peer, { routes }))
@@ -30,53 +44,87 @@ async function serverThatReports (state: 'safe' | 'unknown' | 'unsupported') {
   return { ...server, base, run }
 }
 
-describe.each([['safe', 0], ['unknown', 2], ['unsupported', 2]] as const)('if the state is %s', (state, code) => {
-  const shortage = new FewerCopiesError('the content', 1, 2, ['attic: no space'])
-  const expected = { code, stderr: expect.stringContaining(code === 0 ? '' : 'attic: no space') as string }
+const doubt = 'cannot tell whether there are enough copies of the content, because attic has not confirmed its copy'
 
-  it(`add --wait exits with ${code} after an upload that reached too few machines`, async () => {
-    const { peer, folder, write, run } = await serverThatReports(state)
-    const add = peer.add.bind(peer)
-    vi.spyOn(peer, 'add').mockImplementation(async function* (...args) {
-      yield* add(...args)
-      throw shortage
-    })
-    await write({ note: 'text' })
-    expect(await run('add', '--wait', join(folder, 'note'))).toMatchObject(expected)
-  })
-
-  it(`publish --wait and name rollback --wait exit with ${code} after such an upload`, async () => {
-    const { names, folder, write, publish, run } = await serverThatReports(state)
-    const { id } = await publish({ note: 'one' })
-    const create = names.publish.bind(names)
-    vi.spyOn(names, 'publish').mockImplementation(async (...args) => {
-      await create(...args)
-      throw shortage
-    })
-    await write({ note: 'two' })
-    expect(await run('publish', '--wait', '--name', 'docs', folder)).toMatchObject(expected)
-    expect(await run('name', 'rollback', '--wait', 'docs', id)).toMatchObject(expected)
-  })
-
-  it('add --wait exits with 1 if a holder fails, and says that the copies suffice only if it knows', async () => {
-    const { peer, folder, write, run } = await serverThatReports(state)
-    const statusOf = peer.status.bind(peer)
-    vi.spyOn(peer, 'status').mockImplementation(async (...args) => {
-      const status = await statusOf(...args)
-      const failed = [...status.peerMap].map(([id, info]) => [id, { ...info, status: 'cluster_error' }] as const)
-      return { ...status, peerMap: new Map(failed) }
-    })
-    await write({ note: 'text' })
-    const result = await run('add', '--wait', join(folder, 'note'))
-    expect([result.code, result.stderr.includes('has its minimum number of copies')]).toEqual([1, state === 'safe'])
-  })
-
-  it(`restore and import-kubo ${code === 0 ? 'rely on the verdict' : 'get no verdict, which fails the import'}`, async () => {
-    const { base, publish } = await serverThatReports(state)
-    const { version } = await publish({ note: 'text' })
-    const client = new ClusterClient({ url: base }).json
-    const context = { client, program: 'pinswarm', signal: new AbortController().signal, err: () => {} }
-    expect(await requireSafe(context, [version.cid])).toBe(code === 0)
-    expect(await safetyError(context, [version.cid])).toEqual(code === 0 ? undefined : expect.any(DamageError))
-  })
+it.for(
+  [
+    [['starting', 'starting', 'starting'], 'safe', 0, ''],
+    // A server of 0.6.0 drops the caveat a moment before it gives up on its members.
+    [['starting', 'unknown'], 'at_risk', 4, 'attic is offline'],
+    [[], 'unknown', 4, doubt],
+    [[], 'untrusted', 0, 'warning: this machine cannot tell'],
+    [[], 'unsupported', 0, '']
+  ] as const
+)('after the reports %j and %s, add --wait exits with %i', async ([earlier, last, code, text]) => {
+  const { folder, write, run } = await serverThatReports(last, [...earlier])
+  await write({ note: 'text' })
+  expect(await run('add', '--wait', join(folder, 'note'))).toMatchObject(failure(text, code))
 })
+
+it('fails every wait for a verdict if the state stays unknown', async () => {
+  const { base, folder, publish, run } = await serverThatReports('unknown')
+  const { version: { content } } = await publish({ note: 'text' })
+  const lines = [['pin', 'add', '--wait', content], ['publish', '--name', 'docs', folder]]
+  for (const args of lines) expect(await run(...args), args.join(' ')).toMatchObject(failure(doubt, 4))
+  expect(await run('pin', 'add', '--wait', '--wait-timeout', '2s', content)).toMatchObject({ code: 62 })
+  await expect(new ClusterClient({ url: base }).waitFor(content, 'pinned', { safe: true, interval: 1 }))
+    .rejects.toMatchObject({ name: 'NotSafeError', message: expect.stringContaining(doubt) as string })
+})
+
+describe.each([['safe', 0], ['unknown', 4], ['untrusted', 2], ['unsupported', 2]] as const)(
+  'if the state is %s',
+  (state, code) => {
+    const shortage = new FewerCopiesError('the content', 1, 2, ['attic: no space'])
+    const expected = { code, stderr: expect.stringContaining(code === 0 ? '' : 'attic: no space') as string }
+
+    it(`add --wait exits with ${code} after an upload that reached too few machines`, async () => {
+      const { peer, folder, write, run } = await serverThatReports(state)
+      const add = peer.add.bind(peer)
+      vi.spyOn(peer, 'add').mockImplementation(async function* (...args) {
+        yield* add(...args)
+        throw shortage
+      })
+      await write({ note: 'text' })
+      expect(await run('add', '--wait', join(folder, 'note'))).toMatchObject(expected)
+    })
+
+    it(`publish --wait and name rollback --wait exit with ${code} after such an upload`, async () => {
+      const { names, folder, write, publish, run } = await serverThatReports(state)
+      const { id } = await publish({ note: 'one' })
+      const create = names.publish.bind(names)
+      vi.spyOn(names, 'publish').mockImplementation(async (...args) => {
+        await create(...args)
+        throw shortage
+      })
+      await write({ note: 'two' })
+      expect(await run('publish', '--wait', '--name', 'docs', folder)).toMatchObject(expected)
+      expect(await run('name', 'rollback', '--wait', 'docs', id)).toMatchObject(expected)
+    })
+
+    it('add --wait fails if a holder does, and says that the copies suffice only if it knows', async () => {
+      const { peer, folder, write, run } = await serverThatReports(state)
+      const statusOf = peer.status.bind(peer)
+      vi.spyOn(peer, 'status').mockImplementation(async (...args) => {
+        const status = await statusOf(...args)
+        const failed = [...status.peerMap].map(([id, info]) => [id, { ...info, status: 'cluster_error' }] as const)
+        return { ...status, peerMap: new Map(failed) }
+      })
+      await write({ note: 'text' })
+      const result = await run('add', '--wait', join(folder, 'note'))
+      expect([result.code, result.stderr.includes('has its minimum number of copies')]).toEqual([
+        code === 4 ? 4 : 1,
+        state === 'safe'
+      ])
+    })
+
+    it(`restore and import-kubo ${code === 0 ? 'rely on the verdict' : 'get no verdict, which fails the import'}`, async () => {
+      const { base, publish } = await serverThatReports(state)
+      const { version } = await publish({ note: 'text' })
+      const client = new ClusterClient({ url: base }).json
+      const context = { client, program: 'pinswarm', signal: new AbortController().signal, err: () => {} }
+      expect(await requireSafe(context, [version.cid]).catch((error: unknown) => error))
+        .toEqual(code === 4 ? expect.any(DamageError) : code === 0)
+      expect(await safetyError(context, [version.cid])).toEqual(code === 0 ? undefined : expect.any(DamageError))
+    })
+  }
+)

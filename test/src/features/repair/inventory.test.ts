@@ -5,6 +5,7 @@ import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient, type InventoryFile, localTransport } from '../../../../src/api/client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { awaitVerdict, checkFiles } from '../../../../src/api/client/verdict.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { headlineOf } from '../../../../src/api/overview/headline.ts'
 import { inventoryRoutes } from '../../../../src/api/routes/inventory.ts'
@@ -193,6 +194,61 @@ it('reports unknown for a holder that it has never seen, until its ping is overd
   expect(await healthOf(client, 1)).toEqual(['unknown 0 unverified'])
   await cluster.clock.advance(minute)
   expect(await healthOf(client, 1)).toEqual(['unavailable 0 offline'])
+})
+
+it('has the caveat `starting` for as long as it awaits the members that it knew before its start', async () => {
+  const cluster = new TestCluster()
+  const [before, other] = [cluster.create({ ...serving, components: { store: new MemoryStore() } }), cluster.create()]
+  await cluster.start()
+  await allocate(before, 1, [before.id, other.id])
+  await cluster.clock.advance(minute)
+  await cluster.stop()
+  // Loading the members takes a moment, so the wait for them ends later than the start.
+  const store = new MemoryStore()
+  const entries = store.entries.bind(store)
+  store.entries = async function* (range) {
+    if (range?.gte === '/member/') await cluster.clock.sleep(300)
+    yield* entries(range)
+  }
+  const { peer } = cluster.create({ ...serving, store: before.store, components: { store } })
+  await peer.start()
+  const client = await clientOf(cluster.at(2))
+  await cluster.clock.advance(44_000)
+  const seen = new Set<string>()
+  for (let step = 0; step < 40; step++) {
+    const check = await checkFiles(client.json, { cids: [testCid(1).toString()] }, {})
+    const { caveats } = await client.inventory()
+    seen.add([check?.files[0]?.state, check?.caveats.includes('starting'), caveats.includes('starting')].join())
+    await cluster.clock.advance(100)
+  }
+  expect([...seen]).toEqual(['unknown,true,true', 'unavailable,false,false'])
+})
+
+it('lets a verdict wait for a holder that it hears of long after its start', async () => {
+  const cluster = await runningCluster(1, serving)
+  const client = await clientOf(cluster.at(0))
+  await cluster.clock.advance(minute)
+  await allocate(cluster.at(0), 1, [cluster.at(0).id, testPeer(9)])
+  const ended = vi.fn()
+  const waiting = awaitVerdict(client.json, [testCid(1).toString()], { clock: cluster.clock }).finally(ended)
+  await cluster.until(() => expect(ended).toHaveBeenCalled())
+  expect(await waiting).toMatchObject({ unknown: [], short: [{ state: 'at_risk', copies: 1 }] })
+})
+
+it('says that it is untrusted only if most of the other servers refuse a check', async () => {
+  const cluster = new TestCluster()
+  const [a, refusing] = [cluster.create(), cluster.create({ crdt: { trustedPeers: [] } })]
+  const trusting = cluster.create()
+  await cluster.start()
+  await allocate(a, 1, [refusing.id])
+  const { json } = await clientOf(a)
+  const check = async () => {
+    await cluster.clock.advance(minute)
+    return await checkFiles(json, { cids: [testCid(1).toString()] }, {})
+  }
+  expect(await check()).toMatchObject({ files: [{ state: 'unknown' }], untrusted: false })
+  await trusting.peer.stop()
+  expect(await check()).toMatchObject({ files: [{ state: 'unknown' }], untrusted: true })
 })
 
 it('reports unknown for a holder that refuses requests, and ignores budgeted peers for factor -1', async () => {
