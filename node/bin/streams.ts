@@ -1,5 +1,4 @@
 /** Exposes the standard streams, environment and signals of the process to the commands. */
-import { once } from 'node:events'
 import { existsSync, fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { printableLines } from '../../src/base/encoding/printable.ts'
@@ -28,15 +27,32 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** True while a peer is running. Errors on stdout, such as a full disk or a closed terminal, are then ignored. */
 let isServing = false
+/** True while a command runs whose only job is to print. Any other command continues if stdout fails. */
+let onlyPrints = false
+/** The first error of stdout. Nothing is written after it, except by a running peer. */
+let outError: NodeJS.ErrnoException | undefined
+
+/** Returns the exit code of a command that returned `code`. A closed pipe (`… | head`) is not an error. */
+const exitCodeOf = (code: number): number =>
+  code === 0 && !isServing && outError !== undefined && outError.code !== 'EPIPE' ? 1 : code
+
+function onOutError (error: NodeJS.ErrnoException): void {
+  if (isServing || outError !== undefined) return
+  outError = error
+  if (error.code !== 'EPIPE') process.stderr.write(`error: failed to write to stdout: ${error.message}\n`)
+  if (onlyPrints) process.exit(exitCodeOf(0))
+}
+
+/** Resolves when stdout can accept more, or has failed. */
+async function write (data: Uint8Array | string): Promise<void> {
+  if (outError !== undefined && !isServing) return
+  await new Promise<void>((resolve) => {
+    if (process.stdout.write(data, () => resolve())) resolve()
+  })
+}
 
 process.stderr.on('error', () => {}) // stderr errors cannot be reported anywhere
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (isServing) return
-  // A closed pipe (`… | head`) is not an error.
-  if (error.code === 'EPIPE') process.exit(0)
-  process.stderr.write(`error: failed to write to stdout: ${error.message}\n`)
-  process.exit(1)
-})
+process.stdout.on('error', onOutError)
 
 export const processStreams = {
   /** This is a getter, so that only the few commands that read stdin open it. */
@@ -44,11 +60,10 @@ export const processStreams = {
     return process.stdin
   },
   environment: process.env,
-  out: (text: string): void => {
-    process.stdout.write(text)
-  },
-  write: async (bytes: Uint8Array): Promise<void> => {
-    if (!process.stdout.write(bytes)) await once(process.stdout, 'drain')
+  out: (text: string): void => void write(text),
+  write,
+  setOnlyPrints: (value: boolean): void => {
+    onlyPrints = value
   },
   /**
    * Writes to stderr, with control characters escaped. Line feeds, tabs and the sequence with which the progress bar
@@ -81,9 +96,10 @@ export const processStreams = {
   }
 } as const
 
-/** Exits with `code` once stdout is flushed. If flushing fails, the stdout error handler exits instead. */
+/** Exits with `code` once stdout is flushed, or with 1 if the command succeeded but its output could not be written. */
 export const finish = (code: number): void => {
   process.stdout.write('', (error) => {
-    if (isServing || error === null || error === undefined) process.exit(code)
+    if (error instanceof Error) onOutError(error)
+    process.exit(exitCodeOf(code))
   })
 }

@@ -29,6 +29,11 @@ export interface Definition<C, F extends Flags = Flags> {
    * Returns true if the command, given these flags, authenticates with the admin token from the local peer's folder.
    */
   needsAdmin?(flags: Values<F>): boolean
+  /**
+   * Returns true if the command, given these flags, changes nothing and has no verdict in its exit code. It then ends
+   * with 0 when the reader of its output closes the pipe. Any other command finishes without output.
+   */
+  onlyPrints?(flags: Values<F>): boolean
   /** Runs the command. If it returns a number, that number is the exit code. */
   run?(context: C & Input<F>): Promise<number> | Promise<void>
 }

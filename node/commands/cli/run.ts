@@ -31,6 +31,8 @@ export interface Invocation<C> {
 interface Streams {
   readonly out: (text: string) => void
   readonly err: (text: string) => void
+  /** Tells the process whether a failure of stdout may end it. See `Definition.onlyPrints`. */
+  readonly setOnlyPrints?: ((value: boolean) => void) | undefined
 }
 
 /** Throws UsageError if a required flag is missing, or the number of arguments is wrong. */
@@ -131,8 +133,14 @@ export async function runProgram<C> (
   }
   const { help: _, ...flags } = parsed.values
   const run = async (context: C): Promise<number> => {
-    const code = await command.run?.({ ...context, args: parsed.args, flags })
-    return typeof code === 'number' ? code : 0
+    streams.setOnlyPrints?.(command.onlyPrints?.(flags) === true)
+    try {
+      const code = await command.run?.({ ...context, args: parsed.args, flags })
+      return typeof code === 'number' ? code : 0
+    } finally {
+      // A command that has failed keeps its exit code, even if its error cannot be printed.
+      streams.setOnlyPrints?.(false)
+    }
   }
   return await execute({ words, command, args: parsed.args, flags, globals, givenGlobals, run })
 }

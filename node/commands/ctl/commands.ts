@@ -5,6 +5,8 @@ import type { CtlContext } from './command.ts'
 import { globalFlags } from './globals.ts'
 
 const lazy = (summary: string, load: () => Promise<Definition<CtlContext>>): Command<CtlContext> => ({ summary, load })
+/** Declares a command that a closed pipe may end, because it only prints. */
+const printing: typeof lazy = (summary, load) => ({ summary, load, onlyPrints: () => true })
 
 export const ctlProgram: Program<CtlContext> = {
   name: 'ipfs-cluster-ctl',
@@ -29,7 +31,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     peers: {
       summary: 'List and remove machines, and set their roles',
       commands: {
-        ls: lazy('List the machines of the cluster', async () => (await import('./commands/peers/ls.ts')).peersLs),
+        ls: printing('List the machines of the cluster', async () => (await import('./commands/peers/ls.ts')).peersLs),
         drain: lazy(
           'Move all files of a machine to other machines',
           async () => (await import('./commands/peers/drain.ts')).peersDrain
@@ -60,9 +62,12 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     name: {
       summary: 'List, compare, edit and roll back published versions',
       commands: {
-        ls: lazy('List the names', async () => (await import('./publish/name-list.ts')).ls),
-        log: lazy('List the versions of a name', async () => (await import('./publish/name-list.ts')).log),
-        diff: lazy('List the changes between two versions', async () => (await import('./publish/name-diff.ts')).diff),
+        ls: printing('List the names', async () => (await import('./publish/name-list.ts')).ls),
+        log: printing('List the versions of a name', async () => (await import('./publish/name-list.ts')).log),
+        diff: printing(
+          'List the changes between two versions',
+          async () => (await import('./publish/name-diff.ts')).diff
+        ),
         put: lazy('Add a file or folder to a name', async () => (await import('./publish/name-put.ts')).put),
         mv: lazy('Move or rename a path in a name', async () => (await import('./publish/name-change.ts')).mv),
         rollback: lazy(
@@ -80,9 +85,9 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
         )
       }
     },
-    ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
+    ls: printing('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
     get: lazy('Download a file or directory', async () => (await import('./commands/get.ts')).get),
-    cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
+    cat: printing('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
     rm: lazy('Remove files and published names', async () => (await import('./commands/pin/rm.ts')).rm),
     share: lazy(
       'Create public or private links to files',
@@ -121,10 +126,13 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'Pin new content with the options of an existing file',
           async () => (await import('./commands/pin/update.ts')).pinUpdate
         ),
-        ls: lazy('List the files', async () => (await import('./commands/pin/ls.ts')).pinLs)
+        ls: printing('List the files', async () => (await import('./commands/pin/ls.ts')).pinLs)
       }
     },
-    status: lazy('Show the status of files on each machine', async () => (await import('./commands/status.ts')).status),
+    status: printing(
+      'Show the status of files on each machine',
+      async () => (await import('./commands/status.ts')).status
+    ),
     recover: lazy(
       'Retry files that are in an error state',
       async () => (await import('./commands/recover.ts')).recover
@@ -136,15 +144,15 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     health: {
       summary: 'Monitor the cluster',
       commands: {
-        graph: lazy(
+        graph: printing(
           'Print a Graphviz graph of the connections between machines',
           async () => (await import('./commands/health/graph.ts')).healthGraph
         ),
-        metrics: lazy(
+        metrics: printing(
           'List the metric names, or the values of a metric',
           async () => (await import('./commands/health/metrics.ts')).healthMetrics
         ),
-        alerts: lazy(
+        alerts: printing(
           'List recent alerts, such as lost machines',
           async () => (await import('./commands/health/alerts.ts')).healthAlerts
         ),
@@ -152,7 +160,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'List the alerts that are still active',
           async () => (await import('./commands/health/history.ts')).healthProblems
         ),
-        history: lazy(
+        history: printing(
           'List past events, such as added files and outages',
           async () => (await import('./commands/health/history.ts')).healthHistory
         ),

@@ -88,7 +88,6 @@ async function reportApiError (
     }${isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''}`
     : `An error occurred:\n  Code: ${code}\n  Message: ${shown}\n${formatCandidates('Peers', candidates)}`
   const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))
-  // Write to stderr first, because the process exits if stdout is closed.
   if (!usesStdout || streams.outIsErr !== true) streams.err(text)
   if (usesStdout) {
     await streams.write(

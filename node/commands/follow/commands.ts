@@ -60,6 +60,7 @@ To query the running follower, use \`pinswarm ctl --host /unix/<folder>/api-sock
     }),
     list: command({
       summary: 'List the pinset, with the status of each file if the follower is running',
+      onlyPrints: () => true,
       run: async (context) => await (await import('./list.ts')).list(context)
     })
   }

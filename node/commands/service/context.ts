@@ -19,8 +19,8 @@ export interface ServiceContext extends Streams {
   /** Registers a listener for SIGINT, SIGTERM and SIGHUP. Returns a function that removes it. */
   readonly onSignal: (listener: (signal: string) => void) => () => void
   /**
-   * Tells the process to ignore output errors from now on. This function is optional: without it, an output error ends
-   * the process.
+   * Tells the process to ignore output errors from now on. This function is optional: without it, an output error other
+   * than a closed pipe makes the exit code 1.
    */
   readonly serving?: (() => void) | undefined
   /**

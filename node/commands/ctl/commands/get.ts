@@ -66,7 +66,7 @@ const getFlags = {
   ...backupFlags
 } as const
 
-export const get = command({
+export const get = command<typeof getFlags>({
   usage: '<NAME|CID>[/path]',
   notes: namesNote,
   description:
@@ -92,6 +92,7 @@ removed before the last backup, add --snapshot.`,
     ['get --format car photos', 'save all blocks as ./photos.car']
   ],
   flags: getFlags,
+  onlyPrints: ({ output }) => output === '-',
   ...readingBackup<typeof getFlags>(async (context) => {
     const { args, flags, signal, out, err } = context
     if (!['', 'unixfs', 'car'].includes(flags.format)) throw new UsageError('--format must be unixfs or car')

@@ -22,6 +22,7 @@ of files, blocks and missing blocks are printed to stderr.`,
       flags: { file: outputFile },
       examples: [['state crdt dot | dot -Tsvg > dag.svg', 'render the DAG, if it is not too large']],
       notes: 'Each node is a block, with its height, the last characters of its CID, and the files added and removed.',
+      onlyPrints: ({ file }) => file === undefined,
       run: async (context) => await (await import('./crdt.ts')).crdtDot(context, context.flags.file)
     }),
     'mark-dirty': command({
@@ -57,6 +58,7 @@ export const stateCommand = command({
     export: command({
       summary: 'Export the pinset, one JSON object per line',
       flags: { file: outputFile },
+      onlyPrints: ({ file }) => file === undefined,
       run: async (context) => await (await import('./export.ts')).stateExport(context, context.flags.file)
     }),
     import: command({
