@@ -23,7 +23,7 @@ import { uploadBar } from '../progress.ts'
 import { repairCopies } from '../repair-copies.ts'
 import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
-import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
+import { entriesOf, isUrl, linkWarning, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { warnIfShort } from '../verdict.ts'
 import { isShortUpload, waitUntilSafe } from '../wait.ts'
 
@@ -183,7 +183,7 @@ export const add = command({
     `Adds files and directories to the cluster. Blocks are sent to the allocated machines that are online as they are read.
 Pass --wait before you delete the original.
 
-A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. Below a directory, the folders of pinswarm, its stores and its backups are skipped.
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. A symbolic link is stored as a link, without its target. Below a directory, the folders of pinswarm, its stores and its backups are skipped, as are the temporary files of \`get\`.
 
 Without --name, \`pinswarm add\` names the content after its path. The \`ctl\` program leaves it unnamed, as in Go.
 
@@ -274,7 +274,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const notes = isPinswarm
       ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), hiddenNote(walk)]
       : []
-    err([...notes, walk.warnings()].join(''))
+    err([...notes, ...sources.map(linkWarning), walk.warnings()].join(''))
     if (out.isPlain && existing.size === 0 && sources.length === 1) {
       // Ignore errors, because the note is optional and the token may lack the scope to list pins.
       err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))

@@ -17,11 +17,15 @@ const downloadPrefix = (path: string, origin: string): string =>
 export const partialDownloadOf = (path: string, origin: string): string =>
   join(dirname(path), downloadPrefix(path, origin) + uniquePart())
 
+/** Matches both kinds of temporary names, and captures the process ID. */
+const temporaryName = /^(?:\.pinswarm|download-[\da-f]{8})-([1-9]\d{0,8})-[\da-f]{12}\.partial$/
+
+/** Returns true for the temporary name of an entry or of a whole download, even if that is still running. */
+export const isTemporary = (name: string): boolean => temporaryName.test(name)
+
 /** Returns true if a name is a temporary one with this prefix, and no other running process has created it. */
 export function isAbandoned (name: string, prefix = entryPrefix): boolean {
-  const [, pid] = name.startsWith(prefix)
-    ? /^([1-9]\d{0,8})-[\da-f]{12}\.partial$/.exec(name.slice(prefix.length)) ?? []
-    : []
+  const [, pid] = name.startsWith(prefix) ? temporaryName.exec(name) ?? [] : []
   if (pid === undefined) return false
   try {
     process.kill(Number(pid), 0)

@@ -166,7 +166,7 @@ export const publish = command({
   description:
     `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
 
-A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped.
+A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped, as are the temporary files of \`get\`.
 
 --exclude takes a path as your shell completes it, or a gitignore pattern. Check the result with --dry-run.
 

@@ -8,6 +8,7 @@ import { shortList } from '../../../../src/base/format-list.ts'
 import { splitTime, storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { repeated, toggle, type Values } from '../command.ts'
+import { isTemporary } from '../download/partial.ts'
 import { Exclusions } from './exclusions.ts'
 import { attributesOf, entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'
 import type { OwnFolder } from './own-folders.ts'
@@ -67,6 +68,7 @@ export class LocalWalk {
   readonly #policy: WalkPolicy
   readonly #exclusions: Exclusions
   readonly #special = new Set<string>()
+  readonly #temporary = new Set<string>()
   readonly #modified = new Set<string>()
   /** The skipped entries that have content, which sockets, FIFOs and devices do not. */
   readonly #unread = new Set<string>()
@@ -141,6 +143,9 @@ export class LocalWalk {
         (path) => `warning: ${path} is the folder of a server. Every member can read the private key in it`
       ),
       ...this.#special.size === 0 ? [] : [`warning: skipped sockets, FIFOs and devices: ${shortList(this.#special)}`],
+      ...this.#temporary.size === 0
+        ? []
+        : [`warning: skipped the temporary files of an unfinished "get": ${shortList(this.#temporary)}`],
       ...this.#exclusions.unmatched().map((option) =>
         `warning: ${option} left nothing out. Check that it names a path inside the source, and not the source itself`
       )
@@ -170,6 +175,7 @@ export class LocalWalk {
   #admits (found: Found, isExcluded: (path: string) => boolean): boolean {
     const name = found.relative.slice(found.relative.lastIndexOf('/') + 1)
     if (isExcluded(listedPath(found))) this.excluded.set(found.path, found)
+    else if (isTemporary(name)) this.#temporary.add(listedPath(found))
     else if (name.startsWith('.') && !this.#policy.includesHidden(name)) this.hidden.set(found.path, found)
     else if (found.kind === 'other' && this.#policy.skipsSpecial === true) this.#special.add(found.relative)
     else return true

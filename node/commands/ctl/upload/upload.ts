@@ -1,13 +1,15 @@
 /** Turns command-line arguments (paths, URLs and stdin) into upload entries. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { splitCredentials } from '../../../../src/base/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
+import { quoted } from '../../../system/shell.ts'
 import { UsageError } from '../command.ts'
-import { haveSameContent, onDisk, statOf, type Totals } from './files.ts'
+import { haveSameContent, onDisk, reasonOf, statOf, type Totals } from './files.ts'
 import type { LocalSource, LocalWalk, ReadOptions } from './local-walk.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
@@ -73,6 +75,8 @@ export interface Source {
   readonly identity: string
   /** The local file or folder. Undefined for stdin and URLs. */
   readonly local?: LocalSource
+  /** True if the path is a symbolic link, which is stored as a link. */
+  readonly isLink?: boolean
 }
 
 interface SourceOptions {
@@ -103,7 +107,21 @@ function sourceOf (given: string, { stdinName, recursive, isPinswarm, walk }: So
         : `${given} is a directory, but Recursive option is not set`
     )
   }
-  return { path, name: basename(resolve(path)), identity: `${stats.dev} ${stats.ino}`, local: walk.open(path) }
+  const identity = `${stats.dev} ${stats.ino}`
+  return { path, name: basename(resolve(path)), identity, local: walk.open(path), isLink: stats.isSymbolicLink() }
+}
+
+/** Returns a warning if the source is a symbolic link, because the content behind it is not stored. */
+export function linkWarning ({ path, isLink }: Source): string {
+  if (isLink !== true) return ''
+  let advice: string
+  try {
+    const target = realpathSync.native(onDisk(path))
+    advice = `To store its target, add ${statSync(target).isDirectory() ? '-r ' : ''}${quoted(target)}`
+  } catch (error) {
+    advice = `Its target cannot be read: ${reasonOf(error)}`
+  }
+  return `warning: ${printable(`${path.toWellFormed()} is a symbolic link, so only the link was stored. ${advice}`)}\n`
 }
 
 /**

@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runClient } from '../../../../../node/commands/client.ts'
+import { partialDownloadOf, partialPathIn } from '../../../../../node/commands/ctl/download/partial.ts'
 import { createApi } from '../../../../../src/api/api.ts'
 import { loginWith } from '../../../../../src/api/auth/auth.ts'
 import { tokenGate } from '../../../../../src/api/auth/token-gate.ts'
@@ -120,6 +121,41 @@ it('skips sockets, follows a link to the source, and publishes a single file', a
   expect(await succeed('cat', 'file')).toBe('one')
   await succeed('publish', folder, '-n', 'file')
   expect(await succeed('cat', 'file/a')).toBe('one')
+})
+
+it('skips the temporary files of get, but no other file that ends in .partial', async () => {
+  const { folder, write, publish, run, succeed } = await publisher()
+  const own = ['.pinswarm-notes.partial', 'download-202401011200.partial', 'film.mkv.partial']
+  // The first two are names that 0.6.0 has left.
+  const temporary = [
+    '.pinswarm-4711-0123456789ab.partial',
+    'download-89abcdef-4711-0123456789ab.partial/a',
+    partialPathIn('.'),
+    partialDownloadOf('photos', 'origin')
+  ]
+  await write(Object.fromEntries([...own, ...temporary].map((path) => [path, 'text'])))
+  const warning = 'skipped the temporary files of an unfinished "get": '
+  expect(await publish()).toMatchObject({ uploaded: { files: 3 }, stderr: expect.stringContaining(warning) as string })
+  expect(await run('name', 'put', 'docs', folder, 'copy')).toMatchObject(failure(warning, 0))
+  const added = await run('add', '-r', '-H', folder)
+  expect(added).toMatchObject(failure(warning, 0))
+  for (const listing of [added.stdout, await succeed('ls', 'docs/'), await succeed('ls', 'docs/copy')]) {
+    expect(listing.match(/[^\s/]+\.partial/g)?.sort()).toEqual(own)
+  }
+  expect((await run('add', join(folder, temporary[0] ?? ''))).stdout).toContain(temporary[0])
+})
+
+it('says that add has stored only the link if its argument is a symbolic link', async () => {
+  const { folder, write, run } = await publisher()
+  await write({ 'photos/a': 'text' })
+  await symlink('photos', join(folder, 'link'))
+  await symlink('absent', join(folder, 'photos/broken'))
+  expect(await run('add', '-r', join(folder, 'link'))).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/link is a symbolic link, so only the link was stored.* add -r \S+photos\n/) as string
+  })
+  expect(await run('add', join(folder, 'photos/broken'))).toMatchObject(failure('Its target cannot be read', 0))
+  expect((await run('add', '-r', join(folder, 'photos'))).stderr).not.toContain('symbolic link')
 })
 
 it('publishes a path in the cluster, and an /ipns/ path up to a size', async () => {
