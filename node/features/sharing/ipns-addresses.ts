@@ -43,6 +43,9 @@ const maxListed = 3
 const notPublic =
   'IPNS needs the embedded store on the public IPFS network. Set ipfs_connector.helia.network to "public" and its key serve to "shared", and restart'
 
+const signerLeft = ({ signer, address }: IpnsAddress): string =>
+  `${signer}, which has its key, has left the cluster. Attach the key on another server with "pinswarm share NAME --ipns-key FILE", or give the address up with "pinswarm unshare --ipns ${address}"`
+
 /** Loads the code that signs and keeps records, which only a server on the public network needs. */
 async function openRecords ({ peer, ring, content, store, logger, config }: IpnsAddressesComponents, node: PublicNode) {
   const [{ IpnsSigner }, { IpnsKeeper }, { DhtClient }] = await Promise.all([
@@ -93,7 +96,20 @@ export async function openIpnsAddresses (components: IpnsAddressesComponents): P
           ? { name, address, state: 'failed', problem: notPublic } as const
           : { name, address, state: 'detached' } as const
     )
-    return addresses.map((each) => ({ ...each, signer: machineName(self, options.peername) }))
+    return addresses.map((each) => ({
+      ...each,
+      signer: machineName(self, options.peername),
+      signer_id: self.toString()
+    }))
+  }
+
+  async function list (abort: AbortOptions): Promise<readonly IpnsAddress[]> {
+    const all: readonly IpnsAddress[] = [...await own(abort), ...await others.refresh()]
+    const hasSigner = (address: string): boolean =>
+      all.some((each) => each.address === address && each.signer_left !== true && each.state !== 'detached')
+    return all.flatMap((each) =>
+      each.signer_left !== true ? each : hasSigner(each.address) ? [] : { ...each, problem: signerLeft(each) }
+    )
   }
 
   async function keyOf (key: string | undefined, given: string | undefined): Promise<PrivateKey | undefined> {
@@ -121,7 +137,7 @@ export async function openIpnsAddresses (components: IpnsAddressesComponents): P
   }
 
   return {
-    list: async (abort) => [...await own(abort), ...await others.refresh()],
+    list,
     follows: (address) => signer?.follows(address) ?? true,
     resolveOwn: signer && (async (address, abort) => await signer.resolve(address, abort)),
     services: [remembering, signer, keeper].filter((each) => each !== undefined),
@@ -133,7 +149,7 @@ export async function openIpnsAddresses (components: IpnsAddressesComponents): P
           throw new ApiError(409, config().ipfsConnector.kind === 'ipfshttp' ? withKubo : notPublic)
         }
         const [name, key] = [parseName(body.name), await keyOf(body.key, body.address)]
-        const other = (await others.refresh()).find((each) => each.name === name)
+        const other = (await others.refresh()).find((each) => each.name === name && each.signer_left !== true)
         if (key === undefined && other !== undefined) {
           const remedy = 'To sign on this server, give its key with --ipns-key'
           throw new ApiError(
@@ -146,6 +162,7 @@ export async function openIpnsAddresses (components: IpnsAddressesComponents): P
       }),
       handle(ipnsApi.ipnsDetach, async (_, { address: given }) => {
         const address = canonicalKey(given) ?? ''
+        if (await others.forget(address) && !ring.bindings.has(address)) return
         if (!ring.bindings.has(address)) throw new ApiError(404, 'this server does not have the key of that address')
         await ring.update(address, (binding) => binding && { ...binding, attached: false })
       })

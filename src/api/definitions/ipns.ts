@@ -1,6 +1,6 @@
 /** The routes that give a published name an IPNS address. */
 import type { Infer } from '../../base/encoding/json-codec.ts'
-import { choice, object, optional, text } from '../../base/encoding/json-codec.ts'
+import { boolean, choice, object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 /** The largest key file, in bytes. An RSA key of 8,192 bits takes about 6,400 in PEM format. */
@@ -10,6 +10,10 @@ export const ipnsAddress = object({
   name: text.about('the published name'),
   address: text.about('the part after `/ipns/`'),
   signer: text.about('the name of the server that has the key'),
+  signer_id: optional(text).about('its peer ID. Absent before 0.7.0'),
+  signer_left: optional(boolean).about(
+    'that server is no longer a trusted member, and no other one signs for the address'
+  ),
   state: choice(['published', 'pending', 'failed', 'private', 'detached', 'remote', 'offline']).about(
     'if another server has the key, `remote`, or `offline` unless it is known to be online; otherwise, the state of the record'
   ),
@@ -38,6 +42,7 @@ export const ipnsApi = define({
   }),
   ipnsDetach: route('DELETE', '/sharing/ipns/:address', ['admin'], { needs: 'admin' }).about({
     summary: 'Stop signing for an IPNS address',
+    description: 'If the signer of the address has left the cluster, the server stops listing the address.',
     returns: 'the key is detached, and stays on the server',
     failures: { 404: 'the server does not have the key' }
   })

@@ -60,8 +60,8 @@ export async function removeNames (
   await warnOfLinks(context, names.flatMap(({ versions }) => versions.map(({ cid }) => cid)))
   // A token that may remove a name need not be allowed to read the sharing settings.
   const info = await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined)
-  for (const { name, address, state } of info?.ipns ?? []) {
-    if (!counts.has(name) || state === 'detached') continue
+  for (const { name, address, state, signer_left } of info?.ipns ?? []) {
+    if (!counts.has(name) || state === 'detached' || signer_left === true) continue
     err(`${printable(`Removing ${name} detaches /ipns/${address}. ${recordStays}`)}\n`)
   }
   if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {

@@ -11,6 +11,7 @@ import { resolveMachine } from '../../lookup/machines.ts'
 import { printableJson } from '../../output.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
 import { WaitTimeoutError } from '../../wait.ts'
+import { soleSignerWarning } from '../share/ipns.ts'
 
 /**
  * The minimum delay between status requests, as a multiple of the duration of a request. It limits the load on the
@@ -69,7 +70,9 @@ export const peersDrain = command({
   description:
     `Moves all files of a machine to other machines, and allocates no new files to it. A file leaves the machine only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "pinswarm service replication enable". The drain continues without this command, and lasts until it is cancelled or the machine is removed. By default, no file leaves the machine in the first 15 minutes after the reconciler has started.
 
-A drain is complete when no file is allocated to the machine, and another server has hashed each of its files that are kept on all machines, and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
+A drain is complete when no file is allocated to the machine, and another server has hashed each of its files that are kept on all machines, and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.
+
+IPNS keys do not move. The command names the addresses whose key only this machine has.`,
   examples: [
     ['peers drain --wait attic', 'drain a machine, and wait until it can be removed'],
     ['peers drain --status 12D3KooW…', 'show the progress and the blocked files'],
@@ -90,6 +93,7 @@ A drain is complete when no file is allocated to the machine, and another server
     const first = await client.peerDrainStatus(peer, { signal }).catch(explainMissingRoute)
     const before = drainJson.decode(first, 'drain')
     if (before.draining && before.unprotected > 0) err(unprotectedWarning(before))
+    err(await soleSignerWarning(context, peer))
     const last = flags.wait ? await waitForDrain(context, first, flags.waitTimeout) : first
     await out.value(last, (value) => formatDrain(drainJson.decode(value, 'drain'), program))
     const { complete, draining } = drainJson.decode(last, 'drain')

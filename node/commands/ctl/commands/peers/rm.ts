@@ -19,6 +19,7 @@ import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
 import { loadInventory } from '../../overview.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
+import { soleSignerWarning } from '../share/ipns.ts'
 import { changeRole, decisionFlags } from './change-access.ts'
 
 /** Waits for `remove`, and meanwhile shows the progress of verifying the copies on the other peers. */
@@ -70,24 +71,31 @@ async function accessNote ({ client, signal, program }: CtlContext, peer: string
   return `${note} run${list.isManager ? '' : ' on a manager'}:\n${program} peers rm --revoke ${peer}\n`
 }
 
-/** Asks a person to confirm if the machine may have the last copy of a file. A script gets a warning instead. */
-async function confirmLoss (
-  context: CtlContext,
-  peer: string,
-  { force, revoke }: { readonly force: boolean, readonly revoke: boolean }
-): Promise<void> {
+interface RemovalFlags {
+  readonly force: boolean
+  readonly revoke: boolean
+}
+
+/** Returns a warning if the machine may have the last copy of a file. */
+async function lastCopyWarning (context: CtlContext, peer: string, { force, revoke }: RemovalFlags): Promise<string> {
   const { peers = [] } = await loadInventory(context).catch(() => context.signal.throwIfAborted()) ?? {}
   const holdings = peers.find(({ id }) => id === peer)
   // Without these flags, the server itself refuses to remove a running machine that has a last copy.
-  if (holdings === undefined || (holdings.problem === null && !force && !revoke)) return
+  if (holdings === undefined || (holdings.problem === null && !force && !revoke)) return ''
   const count = holdings.unavailable.files + holdings.only_copy.files
-  if (count === 0) return
-  context.err(wrapped(
+  return count === 0 ? '' : wrapped(
     `warning: ${machineName(peer, holdings.peername)} may have the last copy of ${
       plural(count, 'item')
     }. Repair cannot restore that content. Start the machine again, or move its disk to another one. "pinswarm ls" shows which items are affected.`
-  ))
-  const asks = !force && isForPerson(context) && hasTerminal()
+  )
+}
+
+/** Asks a person to confirm if a last copy or an IPNS key may be lost. A script gets only the warnings. */
+async function confirmLoss (context: CtlContext, peer: string, flags: RemovalFlags): Promise<void> {
+  const warnings = await lastCopyWarning(context, peer, flags) + await soleSignerWarning(context, peer)
+  if (warnings === '') return
+  context.err(warnings)
+  const asks = !flags.force && isForPerson(context) && hasTerminal()
   if (asks && !await askToConfirm('Remove it anyway?', context)) throw new UsageError('the machine was not removed')
 }
 
@@ -95,7 +103,7 @@ export const peersRm = command({
   usage: '<NAME|ID>',
   notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
-    `Removes a machine from the cluster. An offline machine can always be removed. If it may have the last copy of a file, pinswarm asks first on a terminal, and otherwise warns. With repair, its files are then replicated to other machines without waiting for the grace period.
+    `Removes a machine from the cluster. An offline machine can always be removed. If it may have the last copy of a file, or the only key of an IPNS address, pinswarm asks first on a terminal, and otherwise warns. With repair, its files are then replicated to other machines without waiting for the grace period.
 
 A running machine is not removed while it holds the last copy of a file or, with repair, until "peers drain" has moved its files. Another server first hashes each file that the machine holds, which takes as long as reading it. With Raft, a removed machine stops by itself. With CRDT, a machine is a member for as long as it runs, so stop it too: without repair, stop it first.
 

@@ -4,14 +4,18 @@ import { buffer } from 'node:stream/consumers'
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { recordStays } from '../../../../../src/api/client/share-links.ts'
 import { type IpnsAddress, ipnsApi, maxKeyBytes } from '../../../../../src/api/definitions/ipns.ts'
-import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import { peersApi } from '../../../../../src/api/definitions/peers.ts'
+import { sharingApi, type SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { errorText, monotonicTime, systemClock } from '../../../../../src/base/component.ts'
 import { canonicalKey } from '../../../../../src/base/encoding/ipns-key.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { parseName } from '../../../../../src/content/versions/syntax.ts'
 import { type CtlContext, UsageError } from '../../command.ts'
+import { wrapped } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
 import { withoutPrefix } from '../../lookup/resolve.ts'
+import { unlessUnsupported } from '../../overview.ts'
 import { infoOf, printNotes } from './targets.ts'
 
 /** Durations in ms. The limit covers two DHT lookups that almost time out. */
@@ -19,12 +23,13 @@ const pollInterval = 250
 const publishTimeout = 300_000
 
 const isRemote = ({ state }: IpnsAddress): boolean => state === 'remote' || state === 'offline'
+const isSignedElsewhere = (each: IpnsAddress): boolean => isRemote(each) && each.signer_left !== true
 const addressIn = (text: string): string | undefined => canonicalKey(text.replace(/^\/ipns\//, ''))
 
 export const addressesOf = (info: SharingInfo | undefined, name: string | undefined): readonly IpnsAddress[] =>
   info?.ipns?.filter((each) => each.name === name) ?? []
 
-export function stateText ({ state, signer, problem }: IpnsAddress): string {
+export function stateText ({ state, signer, signer_left, problem }: IpnsAddress): string {
   const texts: Record<IpnsAddress['state'], string> = {
     published: 'published',
     pending: 'not yet published',
@@ -32,7 +37,7 @@ export function stateText ({ state, signer, problem }: IpnsAddress): string {
     private: 'not updated, because the name is private',
     detached: 'detached',
     remote: `signed by ${signer}`,
-    offline: `not updated, because ${signer} is offline`
+    offline: signer_left === true ? 'not updated' : `not updated, because ${signer} is offline`
   }
   return problem === undefined ? texts[state] : `${texts[state]}: ${problem}`
 }
@@ -47,6 +52,32 @@ export function staleAddressNotes (info: SharingInfo | undefined, name: string):
     const reason = each.problem ?? `${each.signer}, which has its key, is offline. Start that machine`
     return `warning: /ipns/${each.address} may point to an earlier version, which is no longer served: ${reason}.`
   })
+}
+
+/** Returns a warning if a machine is the only one that is known to have the key of an IPNS address. */
+export async function soleSignerWarning ({ client, signal, program, err }: CtlContext, peer: string): Promise<string> {
+  const api = clientOf({ ...sharingApi, ...peersApi }, client, { signal })
+  const { ipns = [] } = await unlessUnsupported(api.sharing()).catch((error: unknown) => {
+    // A failed check must not prevent the removal of a stolen machine.
+    signal.throwIfAborted()
+    err(`warning: failed to check which IPNS keys the machine has: ${printable(errorText(error))}\n`)
+    return undefined
+  }) ?? {}
+  // Before 0.7.0, only the name of a signer is reported.
+  const members = ipns.some(({ signer_id }) => signer_id === undefined) ? await api.members() : []
+  const name = machineName(peer, members.find(({ id }) => id === peer)?.name)
+  const hasKey = ({ signer, signer_id }: IpnsAddress): boolean =>
+    signer_id === undefined ? signer === name : signer_id === peer
+  const sole = ipns.filter((each) =>
+    each.state !== 'detached' && ipns.every((other) => other.address !== each.address || hasKey(other))
+  )
+  if (sole[0] === undefined) return ''
+  const [these, them] = sole.length === 1 ? ['this IPNS address', 'it'] : ['these IPNS addresses', 'them']
+  return wrapped(printable(`warning: only ${sole[0].signer} has the key of ${these}:`))
+    + sole.map((each) => `  ${printable(`/ipns/${each.address} (${each.name})`)}\n`).join('')
+    + wrapped(
+      `Without that machine, no server can update ${them}. Copy ipns/ADDRESS.key from its folder, and attach it on another server:`
+    ) + `  ${program} share NAME --ipns-key FILE\n`
 }
 
 function ipnsCalls ({ client, signal }: CtlContext, info: SharingInfo) {
@@ -125,22 +156,24 @@ export async function detachKeys (context: CtlContext, args: readonly string[]):
     const found =
       info.ipns?.filter(({ name, address }) => address === addressIn(text) || name === parseName(withoutPrefix(text)))
         ?? []
-    if (!found.every(isRemote)) return found
+    if (!found.every(isSignedElsewhere)) return found
     const remedy = found[0] === undefined
       ? '`share --status` lists the addresses'
       : `Run this command on ${found[0].signer}`
     throw new UsageError(printable(`this machine has no IPNS key for ${text}. ${remedy}`))
   })
-  for (const { name, address } of addresses.filter((each) => !isRemote(each))) {
+  for (const { name, address, signer_left } of addresses.filter((each) => !isSignedElsewhere(each))) {
     await calls.ipnsDetach({ address })
     await context.out.value(
       { name, address },
-      () => `This machine no longer signs /ipns/${address} for ${printable(name)}.\n`
+      () =>
+        `This machine no longer ${signer_left === true ? 'lists' : 'signs'} /ipns/${address} for ${printable(name)}.\n`
     )
   }
-  printNotes(context, ['The key stays on the server, and the other links keep working.', recordStays])
+  const kept = addresses.every(isRemote) ? [] : ['The key stays on the server, and the other links keep working.']
+  printNotes(context, [...kept, recordStays])
   failOn(
-    addresses.filter(isRemote).map(({ address, signer }) =>
+    addresses.filter(isSignedElsewhere).map(({ address, signer }) =>
       printable(`${signer} still signs /ipns/${address} (to end that, run this command there)`)
     ),
     'was detached'
