@@ -75,6 +75,7 @@ export async function sharingInfo (
     public_network: listeners.network !== undefined,
     kubo: config.ipfsConnector.kind === 'ipfshttp',
     private_links: true,
+    link_search: true,
     ipns_addresses: true,
     ...siteHosts.length === 0 ? {} : { site_hosts: siteHosts },
     ...announce === undefined ? {} : { announce },

@@ -1,6 +1,18 @@
 /** The routes for private links. A tab forwards them to a server. */
 import type { Infer } from '../../base/encoding/json-codec.ts'
-import { boolean, checked, cid, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
+import {
+  boolean,
+  checked,
+  choice,
+  cid,
+  integer,
+  listOf,
+  optional,
+  struct,
+  text,
+  time
+} from '../../base/encoding/json-codec.ts'
+import { relations } from '../../features/sharing/content-relation.ts'
 import { define, route } from './definition.ts'
 
 const linkFields = {
@@ -25,6 +37,7 @@ const unchecked = integer.about('the number of shared pins that could not be sea
 export const maxTargets = 1000
 
 export type LinkInfo = Infer<typeof linksApi.links.lines>
+export type SharedParents = Infer<typeof linksApi.sharedParents.response>
 export type NewLink = Infer<typeof linksApi.linkCreate.response>
 
 export const linksApi = define({
@@ -63,16 +76,25 @@ export const linksApi = define({
   }),
   sharedParents: route('POST', '/sharing/parents', ['read'], {
     body: struct({
-      targets: checked(listOf(struct(target)), ({ length }) => length <= maxTargets, `at most ${maxTargets} targets`)
+      targets: checked(listOf(struct(target)), ({ length }) => length <= maxTargets, `at most ${maxTargets} targets`),
+      links: optional(boolean).about('also search the private links. Needs `link_search` in `GET /sharing`')
     }),
     maxBody: 1_000_000,
     response: struct({
       parents: listOf(struct({ target: integer.about('its index in the request'), cid, name: text })),
       missing: listOf(integer).about('the indexes of the targets whose path does not exist'),
-      unchecked
+      unchecked,
+      links: optional(listOf(struct({
+        target: integer,
+        id: text,
+        relation: choice(relations).about(
+          'the link opens the `same` content, a `parent` folder, an entry `inside` the target, or some of its files'
+        )
+      }))).about('the valid private links that open content of a target, under any path or name'),
+      uncheckedLinks: optional(listOf(text)).about('the IDs of the links that could not be compared with all targets')
     })
   }).about({
-    summary: 'Find the shared pins that make content public',
+    summary: 'Find the shared pins that make content public, and the private links that open it',
     returns: 'one shared pin for each target that is public'
   })
 })

@@ -32,6 +32,7 @@ export const sharingApi = define({
       public_network: boolean.about('the embedded store is on the public IPFS network'),
       kubo: boolean.about('the peer uses kubo, which publishes its content by itself'),
       private_links: optional(boolean).about('the peer has the routes below `/sharing/`'),
+      link_search: optional(boolean).about('`POST /sharing/parents` can search the private links'),
       site_hosts: optional(listOf(text)).about(
         "the hosts and patterns on which this peer's gateway serves published sites"
       ),

@@ -23,7 +23,7 @@ export interface LinkService {
   readonly create: (request: Infer<Routes['linkCreate']['body']>, caller: LinkCaller) => Promise<NewLink>
   /** Returns undefined if there is no such link. */
   readonly revoke: (id: string, caller: LinkCaller) => Promise<Infer<Routes['linkRevoke']['response']> | undefined>
-  /** Finds the shared pins that make content public. */
+  /** Finds the shared pins that make content public and, on request, the private links that open it. */
   readonly parents: (
     request: Infer<Routes['sharedParents']['body']>,
     caller: LinkCaller

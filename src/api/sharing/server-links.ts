@@ -4,7 +4,7 @@ import type { Clock } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinNotFoundError } from '../../base/errors.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
-import type { Exposure } from '../../features/sharing/exposure.ts'
+import type { Exposure, PinnedContent } from '../../features/sharing/exposure.ts'
 import type { PrivateLinks } from '../../features/sharing/private-links/private-links.ts'
 import { type Link, maxLabel, maxPath } from '../../features/sharing/private-links/records.ts'
 import { linkSegment, shortId } from '../../features/sharing/private-links/token.ts'
@@ -66,6 +66,25 @@ export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksH
       for (const { cid } of pins) own.add(cid)
     }
     return links.list().filter(({ link }) => own.has(link.pin.toString()))
+  }
+  /** Finds the valid links that open content of the targets. Those within the name of a target are searched first. */
+  const searchLinks = async (
+    targets: ReadonlyArray<PinnedContent & { readonly target: number }>,
+    caller: LinkCaller
+  ) => {
+    const { signal } = caller
+    const valid: Array<PinnedContent & { readonly id: string }> = []
+    for (const { id, link } of await visibleLinks(caller)) {
+      const pin = links.isExpired(link) ? undefined : await log.pinset.get(link.pin, { signal })
+      if (pin !== undefined) valid.push({ id: shortId(id), pin, content: link.content })
+    }
+    const names = new Set(targets.map(({ pin }) => pin.name))
+    valid.sort((one, other) => Number(names.has(other.pin.name)) - Number(names.has(one.pin.name)))
+    const { related, unchecked } = await exposure.compare(targets, valid, { signal })
+    return {
+      links: related.map(({ target: { target }, other: { id }, relation }) => ({ target, id, relation })),
+      uncheckedLinks: unchecked.map(({ id }) => id)
+    }
   }
   const allowance = new LinkAllowance()
   return {
@@ -135,24 +154,25 @@ export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksH
       return unconfirmed && { unconfirmed: serverNames(unconfirmed, caller.grant) }
     },
 
-    parents: async ({ targets }, caller) => {
+    parents: async ({ targets, links: withLinks }, caller) => {
       const { signal } = caller
       await catchUp(caller)
-      const found: Array<{ readonly target: number, readonly content: CID }> = []
+      const found: Array<{ readonly target: number, readonly content: CID, readonly pin: Pin | undefined }> = []
       const missing: number[] = []
       for (const [target, { cid, path = '' }] of targets.entries()) {
         const pin = await log.pinset.get(cidParameter(cid), { signal })
         if (pin === undefined && path !== '') throw new PinNotFoundError()
         const content = pin === undefined ? cidParameter(cid) : (await exposure.resolve(pin, path, { signal })).content
         if (content === undefined) missing.push(target)
-        else found.push({ target, content })
+        else found.push({ target, content, pin })
       }
       const { pins, unchecked } = await exposure.sharedParents(found.map(({ content }) => content), { signal })
       const parents = found.flatMap(({ target }, at) => {
         const pin = pins[at]
         return pin === undefined ? [] : { target, cid: pin.cid.toString(), name: pin.name }
       })
-      return { parents, missing, unchecked }
+      const pinned = found.flatMap(({ pin, ...rest }) => pin === undefined ? [] : { ...rest, pin })
+      return { parents, missing, unchecked, ...withLinks === true && await searchLinks(pinned, caller) }
     }
   }
 }

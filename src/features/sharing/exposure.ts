@@ -1,4 +1,4 @@
-/** Resolves the content that a user wants to share, and finds the shared pins that already make it public. */
+/** Resolves the content that a user wants to share, and finds the shared pins and links that already open it. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../base/async/signals.ts'
@@ -17,6 +17,7 @@ import { blockKey, inlineBlock, mayHaveLinks } from '../../model/blocks/block.ts
 import type { IpfsConnector } from '../../model/blocks/connector.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { BlockIndex } from './block-index.ts'
+import { type Entries, type Relation, relationOf } from './content-relation.ts'
 import type { Access, PublicContent } from './public-content.ts'
 
 export interface ExposureComponents {
@@ -34,12 +35,25 @@ export interface SharedParents {
   readonly unchecked: number
 }
 
+/** A file or folder in a pin. */
+export interface PinnedContent {
+  readonly pin: Pin
+  readonly content: CID
+}
+
+export interface Comparison<Target, Other> {
+  /** The pairs that have content in common. `relation` is that of `other` to `target`. */
+  readonly related: ReadonlyArray<{ readonly target: Target, readonly other: Other, readonly relation: Relation }>
+  /** The others that may also be related to a further target, because not all folders were read. */
+  readonly unchecked: readonly Other[]
+}
+
 export interface HiddenPaths {
   readonly paths: readonly string[]
   readonly isComplete: boolean
 }
 
-/** The time limits for reading one block, for searching all shared pins, and for searching for dotfiles, in ms. */
+/** The time limits for reading one block, for each search of many folders, and for searching for dotfiles, in ms. */
 const blockTimeout = 10_000
 const searchTimeout = 20_000
 const hiddenTimeout = 5000
@@ -122,21 +136,78 @@ export class Exposure {
       // Skip the pins that the index covers. Always walk a sharded file, because its index has only the blocks that
       // were requested so far.
       if (!followsLinks || (pin.type !== 'meta-pin' && await this.#index.has(pin))) continue
-      const read = this.#readerOf(pin)
-      await walkDag(root, async (cid, abort) => {
-        if (found.has(blockKey(cid))) found.set(blockKey(cid), pin)
-        if (!mayHaveLinks(cid)) return undefined
-        if (timeSince(clock, startedAt) > searchTimeout) throw new Error('the search takes too long')
-        const bytes = await read(cid, abort)
-        return cid.code === dagPb.code && unixFsNode(cid, bytes).kind === 'file' ? undefined : bytes
-      }, { ...options, maxDepth: -1, concurrency: 8 }).catch(() => unchecked++)
-      options.signal?.throwIfAborted()
+      const visit = (key: string): void => void (found.has(key) && found.set(key, pin))
+      if (!await this.#walk({ pin, content: root }, visit, startedAt, options)) unchecked++
     }
     // Read the index only now, so that it includes every pin that the loop above skipped as already indexed.
     const pins = await Promise.all(
       cids.map(async (cid) => (await content.access(cid, 'shared', options))?.pin ?? found.get(blockKey(cid)))
     )
     return { pins, unchecked }
+  }
+
+  /** Finds the `others` that have content of a target. They are read in order, until the time limit is reached. */
+  async compare<Target extends PinnedContent, Other extends PinnedContent> (
+    targets: readonly Target[],
+    others: readonly Other[],
+    options: AbortOptions
+  ): Promise<Comparison<Target, Other>> {
+    const { clock } = this.#components
+    const related: Array<Comparison<Target, Other>['related'][number]> = []
+    const unchecked: Other[] = []
+    const wanted = new Map<Target, Entries>()
+    let startedAt = clock.now()
+    for (const target of others.length === 0 ? [] : targets) {
+      wanted.set(target, await this.#entriesOf(target, startedAt, options))
+    }
+    startedAt = clock.now()
+    for (const group of wanted.size === 0 ? [] : Map.groupBy(others, ({ content }) => content.toString()).values()) {
+      let entries: Entries | undefined
+      for (const other of group) {
+        if (entries?.isComplete !== true) entries = await this.#entriesOf(other, startedAt, options)
+        let isChecked = true
+        for (const [target, ofTarget] of wanted) {
+          const relation = relationOf(entries, ofTarget)
+          if (relation !== undefined) related.push({ target, other, relation })
+          else isChecked &&= entries.isComplete && ofTarget.isComplete
+        }
+        if (!isChecked) unchecked.push(other)
+      }
+    }
+    return { related, unchecked }
+  }
+
+  async #entriesOf (item: PinnedContent, startedAt: number, options: AbortOptions): Promise<Entries> {
+    const root = blockKey(item.content)
+    const all = new Set([root])
+    const isRecursive = item.pin.maxDepth < 0 || item.pin.type === 'meta-pin'
+    return { root, all, isComplete: !isRecursive || await this.#walk(item, (key) => all.add(key), startedAt, options) }
+  }
+
+  /**
+   * Calls `visit` with the `blockKey` of the content, and of each file and folder in it. Returns false if a folder could
+   * not be read, or if the search that began at `startedAt` has reached its time limit.
+   */
+  async #walk (
+    { pin, content }: PinnedContent,
+    visit: (key: string) => void,
+    startedAt: number,
+    options: AbortOptions
+  ): Promise<boolean> {
+    const read = this.#readerOf(pin)
+    try {
+      await walkDag(content, async (cid, abort) => {
+        visit(blockKey(cid))
+        if (!mayHaveLinks(cid)) return undefined
+        if (timeSince(this.#components.clock, startedAt) > searchTimeout) throw new Error('the search takes too long')
+        const bytes = await read(cid, abort)
+        return cid.code === dagPb.code && unixFsNode(cid, bytes).kind === 'file' ? undefined : bytes
+      }, { ...options, maxDepth: -1, concurrency: 8 })
+      return true
+    } catch {
+      options.signal?.throwIfAborted()
+      return false
+    }
   }
 
   /**

@@ -114,8 +114,9 @@ for (const mode of ['server', 'tab']) {
 
   test(`creates a folder, and renames and moves files in the dashboard of a ${mode}`, async ({ page, cluster }) => {
     const node = await cluster.peer('node')
-    const { names, publish } = apiOf(node)
-    await publish(['a.txt', 'b.txt', 'old/a.txt'])
+    const { client, names, publish } = apiOf(node)
+    const { cid } = await publish(['a.txt', 'b.txt', 'old/a.txt'])
+    for (const path of ['content/a.txt', 'content/b.txt']) await client.links.create({ cid, path })
     await page.goto(`${node.base}/webui/#${mode === 'tab' ? await cluster.link([node]) : ''}`)
     if (mode === 'tab') await click(page, 'Join')
     await isLive(page)
@@ -144,6 +145,12 @@ for (const mode of ['server', 'tab']) {
     await expect(page).toHaveURL(/path=c\.txt$/)
     await expect(page.getByRole('region', { name: 'Text of' })).toHaveText('b.txt')
     expect((await names.get('notes'))?.versions).toHaveLength(4)
+
+    // The private link to the old path still opens the file.
+    await click(page, 'Share')
+    await expect(dialog.getByRole('listitem')).toHaveText([/Opens notes\/b\.txt/])
+    await click(dialog, 'Revoke')
+    await expect.poll(async () => await toArray(client.links.list())).toMatchObject([{ path: 'content/a.txt' }])
   })
 }
 

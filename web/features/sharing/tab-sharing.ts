@@ -78,8 +78,10 @@ function forwardedLinks (tab: ClusterPeer, servers: Servers): LinkService {
     },
     parents: async (request, { signal }) => {
       for (const { cid } of request.targets) cidParameter(cid)
-      const { server } = await servers.find({ signal })
-      const message = await messageOf(tab, sharedParents.body, request)
+      const { server, reply: info } = await servers.find({ signal })
+      // An earlier release refuses the field `links`.
+      const accepted = info.link_search === true ? request : { targets: request.targets }
+      const message = await messageOf(tab, sharedParents.body, accepted)
       const reply = await rpc.call(server, 'Sharing.Parents', message, { signal }).catch(failure())
       return replyOf(sharedParents.response, reply)
     }

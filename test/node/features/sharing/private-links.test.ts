@@ -1,6 +1,8 @@
 /** Tests private links, `unshare`, and the gateway's cache and live setting with real peers. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { request } from 'undici'
@@ -9,6 +11,8 @@ import { runClient } from '../../../../node/commands/client.ts'
 import { folderAt } from '../../../../node/folder/folder.ts'
 import { changeTokens } from '../../../../node/folder/tokens.ts'
 import { redactUrl } from '../../../../node/http/access-log.ts'
+import { KeyRing } from '../../../../node/ipfs/ipns/key-ring.ts'
+import { addressOfKey } from '../../../../node/ipfs/ipns/private-key.ts'
 import type { NodePeer } from '../../../../node/node-peer.ts'
 import { createNodePeer } from '../../../../node/peer.ts'
 import { type Grant, newToken } from '../../../../src/api/auth/tokens.ts'
@@ -286,6 +290,46 @@ it('ends all links to a name, however it is given, also those to a file that it 
   expect((await pinswarm(peer, 'unshare', 'https://a.example/')).stdout).toBe('site:a.example is no longer shared\n')
 })
 
+it('revokes the links to a moved folder, and names the other links that open its content', async () => {
+  const peer = await start(withGateway)
+  const run = async (line: string) => await pinswarm(peer, ...line.split(' '))
+  const linkTo = async (target: string): Promise<string> => (await run(`share --private ${target}`)).stdout.trim()
+  const taxes = ['old/taxes/a', 'old/taxes/b']
+  const first = (await publish(peer, 'docs', [...taxes, 'old/letter', 'other'])).replace('docs@', '')
+  const own = [await linkTo('docs/old/taxes'), await linkTo('docs/old/taxes/a')]
+  const [parent, unrelated] = [await linkTo('docs/old'), await linkTo('docs/other')]
+  await publish(peer, 'copy', taxes)
+  const [copy, part] = [await linkTo('copy'), await linkTo('copy/old/taxes/b')]
+  expect(await run('name mv docs old/taxes archive')).toMatchObject({ code: 0 })
+
+  const { code, stdout, stderr } = await run('unshare docs/archive')
+  expect([code, stdout]).toEqual([1, expect.stringMatching(/^(?:Revoked the private link \w+\n){2}$/)])
+  expect(await Promise.all([...own, parent, unrelated, copy, part].map(statusOf))).toEqual([
+    404,
+    404,
+    200,
+    200,
+    200,
+    200
+  ])
+  expect(stderr.match(/^.*shared by a private link to \S+/gm)?.sort()).toEqual([
+    'docs/archive is still shared by a private link to copy',
+    'docs/archive is still shared by a private link to docs/old',
+    'warning: docs/archive is still partly shared by a private link to copy/old/taxes/b'
+  ])
+  expect(stderr).toContain(`docs/old in version ${first}. To end`)
+  for (const [, line = ''] of stderr.matchAll(/^docs.* run: pinswarm (.*)/gm)) expect((await run(line)).code).toBe(0)
+  expect(await run('unshare docs/archive')).toMatchObject(failure('still partly shared', 0))
+
+  // The folder is changed after its link was made, and moved again, so that neither its path nor its CID matches.
+  const stale = await linkTo('docs/archive')
+  for (const line of ['name mv docs other archive/', 'name mv docs archive 2024']) {
+    expect((await run(line)).code).toBe(0)
+  }
+  expect(await run('unshare docs/2024')).toMatchObject(failure('partly shared by a private link to docs/archive in'))
+  expect(await Promise.all([stale, unrelated].map(statusOf))).toEqual([200, 404])
+})
+
 it('unshares a name with a scoped token, and says what it cannot check without `read`', async () => {
   const peer = await start({ ...withGateway, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
   const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })
@@ -312,6 +356,41 @@ it('fails a revocation if the content stays public, or if a server has not confi
   await share(peer, root)
   const { stderr } = await pinswarm(peer, 'unshare', second)
   expect(stderr).toMatch(/photos\/trip is still public, because it is part of photos[^]*another link still opens/)
+})
+
+it('names the IPNS address whose key is only on a machine that leaves, and keeps warning about it', async () => {
+  const peer = await start(withGateway)
+  const folder = await temporaryFolder()
+  const [key, ring] = [await generateKeyPair('Ed25519'), await KeyRing.open(join(folder, 'ipns'))]
+  const address = addressOfKey(key)
+  await ring.saveKey(key)
+  await ring.update(address, () => ({ name: 'site', lineage: {}, attached: true }))
+  const signer = await start({ CLUSTER_PEERNAME: 'attic' }, peer, 'crdt', folder)
+  await vi.waitFor(async () => expect(await share(peer, '--status')).toContain('signed by attic'))
+  const warning = `only attic has the key of this IPNS address:\n  /ipns/${address} (site)\n`
+  for (const each of [peer, signer]) {
+    expect((await pinswarm(each, 'peers', 'drain', '--status', 'attic')).stderr).toContain(warning)
+  }
+  expect((await pinswarm(peer, 'peers', 'drain', '--status', peer.peerId.toString())).stderr).not.toContain('IPNS')
+
+  await signer.stop()
+  await vi.waitFor(async () => expect(await share(peer, '--status')).toContain('attic is offline'))
+  const terminals = [process.stdin, process.stdout, process.stderr].map((stream) => [stream, stream.isTTY] as const)
+  for (const [stream] of terminals) stream.isTTY = true
+  process.stdin.push('n\n')
+  const refused = await pinswarm(peer, 'peers', 'rm', 'attic').finally(() => {
+    for (const [stream, isTTY] of terminals) stream.isTTY = isTTY
+  })
+  expect(refused).toMatchObject(failure('Remove it anyway? [y/N]'))
+  expect(await pinswarm(peer, 'peers', 'rm', 'attic')).toMatchObject(failure(warning, 0))
+
+  const [page, env] = [join(await temporaryFolder(), 'index.html'), { XDG_CACHE_HOME: await temporaryFolder() }]
+  const local = async (...args: string[]) => await runInProcess(runClient, ['-c', peer.folder, ...args], { env })
+  await writeFile(page, 'text')
+  const publishPage = async () => await local('publish', '--share', '--name', 'site', page)
+  expect(await publishPage()).toMatchObject(failure('attic, which has its key, has left the cluster', 0))
+  expect(await local('unshare', '--ipns', address)).toMatchObject({ code: 0 })
+  expect((await publishPage()).stderr).not.toContain(address)
 })
 
 it('shows browsers the name of a linked folder, and one page for all invalid links', async () => {

@@ -1,9 +1,11 @@
 /** The actions on the page of a name. Each asks for confirmation where needed, and reports its outcome. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { relatedLinks } from '../../../../src/api/client/related-links.ts'
 import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
-import { contains, shareableOf } from '../../../../src/features/sharing/titles.ts'
+import { fileKey, type Shareable, shareableOf } from '../../../../src/features/sharing/titles.ts'
 import { removeVersions, repin } from '../../actions.ts'
 import { hrefOfName, type Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'
@@ -15,6 +17,7 @@ import type { Session } from '../../session/session.ts'
 import { confirm, toast } from '../../ui/index.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
 import { together } from '../add/items.ts'
+import { searchFor } from '../share/state.ts'
 
 export interface NameProps {
   readonly session: Session
@@ -58,15 +61,26 @@ async function activeLinks ({ mode, client }: Session): Promise<readonly LinkInf
   return links.filter(({ expired }) => !expired)
 }
 
+/** Counts the links within a name that may open the item. If the search fails, all of them count. */
+async function countLinks (session: Session, item: Shareable): Promise<number> {
+  const links = (await activeLinks(session)).filter((link) => fileKey(link) === fileKey(item))
+  if (links.length === 0) return 0
+  try {
+    const info = await clientOf(sharingApi, session.client.json).sharing()
+    return relatedLinks(item, links, await searchFor(session, item, { info })).length
+  } catch {
+    return links.length
+  }
+}
+
 export async function removePath ({ session, state }: NameProps, path: Path): Promise<void> {
   const { name } = state
   const title = `“${path.at(-1) ?? ''}”`
-  const item = shareableOf(state.current, path)
-  const { length } = (await activeLinks(session)).filter((link) => contains(link, item) || contains(item, link))
-  const warning = length === 0
+  const count = await countLinks(session, shareableOf(state.current, path))
+  const warning = count === 0
     ? ''
     : `${
-      plural(length, 'private link')
+      plural(count, 'private link')
     } may still open it in an earlier version. To revoke links, open the Share dialog of “${name}”. `
   const text = `${warning}You can get ${title} back from the history, as long as a version that has it is kept.`
   if (!await confirmChange(state, { title: `Remove ${title} from “${name}”?`, text, action: 'Remove', danger: true })) {

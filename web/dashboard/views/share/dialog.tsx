@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { relatedLinks } from '../../../../src/api/client/related-links.ts'
 import {
   canShare,
   exposureNotes,
@@ -19,7 +20,7 @@ import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
 import { PrivateLinks } from './private-links.tsx'
 import { PublicLink } from './public-link.tsx'
-import { aboutServer, loadShareState, parentWarnings, type ShareSectionProps } from './state.ts'
+import { aboutServer, loadShareState, parentWarnings, searchFor, type ShareSectionProps } from './state.ts'
 import '../../styles/share.css'
 
 /** Time between updates of the announcement status, in ms. */
@@ -105,12 +106,13 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
   const [warnings, setWarnings] = useState<readonly string[]>([])
   const state = valueOf(loaded)
   const isPublic = state?.publicCid !== undefined
-  const seemsPrivate = state?.info.private_links === true && !isPublic
-  const [parents] = useLoaded(
+  const canSearch = state?.info.private_links === true && (!isPublic || state.links.length > 0)
+  const [searched] = useLoaded(
     session,
-    `${seemsPrivate} ${titleOf(item)}`,
-    async (signal) => seemsPrivate ? await parentWarnings(session, item, signal) : []
+    `${canSearch} ${isPublic} ${titleOf(item)}`,
+    async (signal) => canSearch ? await searchFor(session, item, { info: state.info, signal }) : undefined
   )
+  const found = valueOf(searched)
   const isAnnouncing = isPublic && state.info.announce !== undefined
   useEffect(() => {
     const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
@@ -131,7 +133,8 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
       onChange()
     })
   }
-  const props = state && { ...state, session, item, isBusy, act }
+  const props = state && { ...state, session, item, related: relatedLinks(item, state.links, found), isBusy, act }
+  const parents = found === undefined || isPublic ? [] : parentWarnings(found)
   const notes = state === undefined ? [] : isPublic ? linkNotes(state.info) : exposureNotes(state.info)
   return (
     <Dialog title={`Share “${titleOf(item)}”`} onClose={onClose}>
@@ -148,7 +151,7 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
         <p>To manage share links, open the dashboard of a machine that has a current pinswarm installed.</p>
       )}
       {failure !== undefined && <ShareFailure session={session} {...failure} />}
-      {[...new Set([...warnings, ...valueOf(parents) ?? [], ...notes])].map((note) => (
+      {[...new Set([...warnings, ...parents, ...notes])].map((note) => (
         <Notice key={note} tone="warning">{aboutServer(session, note)}</Notice>
       ))}
       {props !== undefined && (

@@ -2,10 +2,11 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
+import type { RelatedLink } from '../../../../src/api/client/related-links.ts'
 import { creatorText, privateLinkNotes, revocationNotes } from '../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, type NewLink } from '../../../../src/api/definitions/links.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import { innerPath, publishedName, type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
+import { fileKey, innerPath, publishedName, type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { Select } from '../../ui/field.tsx'
 import { Button, Field, formatTime } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
@@ -20,10 +21,11 @@ const lifetimes = [
   ['', 'Never']
 ] as const
 
-const detailsOf = (link: LinkInfo, item: Shareable): string =>
+const detailsOf = ({ link, relation }: RelatedLink, item: Shareable): string =>
   [
-    ...innerPath(link) === innerPath(item) ? [] : [`Opens ${titleOf(link)}`],
-    ...link.cid === item.cid ? [] : [`Version ${versionId(link)}`],
+    ...fileKey(link) === fileKey(item) && innerPath(link) === innerPath(item) ? [] : [`Opens ${titleOf(link)}`],
+    ...relation === undefined ? ['May have this content'] : relation === 'overlap' ? ['Has some of these files'] : [],
+    ...link.cid === item.cid || publishedName(link) === undefined ? [] : [`Version ${versionId(link)}`],
     link.expiresAt === undefined
       ? 'Never expires'
       : `${link.expired ? 'Expired' : 'Expires'} ${formatTime(link.expiresAt)}`,
@@ -31,14 +33,14 @@ const detailsOf = (link: LinkInfo, item: Shareable): string =>
   ].join(' · ')
 
 export function PrivateLinks (
-  { session, item, info, links, publicCid, isBusy, act }: ShareSectionProps
+  { session, item, info, related, publicCid, isBusy, act }: ShareSectionProps
 ): JSX.Element | null {
   const [label, setLabel] = useState('')
   const [hours, setHours] = useState<string>('168')
   const [created, setCreated] = useState<NewLink>()
   const calls = clientOf(linksApi, session.client.json)
   const canCreate = info.private_links === true && info.url !== '' && !info.serves_all && publicCid === undefined
-  if (!canCreate && links.length === 0) return null
+  if (!canCreate && related.length === 0) return null
 
   const create = (event: Event): void => {
     event.preventDefault()
@@ -81,13 +83,13 @@ export function PrivateLinks (
           </form>
         </>
       )}
-      {links.length > 0 && (
+      {related.length > 0 && (
         <ul class="share-links" aria-label="Private links">
-          {links.toReversed().map((link) => (
+          {related.toReversed().map(({ link, relation }) => (
             <li key={link.id}>
               <div>
                 <bdi>{link.label || `Created ${formatTime(link.createdAt)}`}</bdi>
-                <p class="field-note">{detailsOf(link, item)}</p>
+                <p class="field-note">{detailsOf({ link, relation }, item)}</p>
               </div>
               <Button disabled={isBusy} onClick={() => revoke(link)}>{link.expired ? 'Remove' : 'Revoke'}</Button>
             </li>

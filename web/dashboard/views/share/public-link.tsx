@@ -5,7 +5,7 @@ import { announceSummary, canShare, shareLink } from '../../../../src/api/client
 import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
-import { aboutServer, parentWarnings, type ShareSectionProps } from './state.ts'
+import { aboutServer, parentWarnings, searchFor, type ShareSectionProps } from './state.ts'
 
 export function PublicLink (
   { session, item, pin, info, publicCid, isBusy, act }: ShareSectionProps
@@ -22,7 +22,7 @@ export function PublicLink (
   const unshare = (): void =>
     act('Could not stop sharing', async () => {
       await makePrivate(client, pin)
-      const warnings = info.private_links === true ? await parentWarnings(session, pin) : []
+      const warnings = info.private_links === true ? parentWarnings(await searchFor(session, pin)) : []
       if (warnings.length === 0) toast({ text: 'No longer public. Copies that were already downloaded remain.' })
       return warnings
     })

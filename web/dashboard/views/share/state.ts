@@ -1,12 +1,14 @@
 /** Loads what the Share dialog shows. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { type RelatedLink, searchRequest } from '../../../../src/api/client/related-links.ts'
 import { uncheckedNotes } from '../../../../src/api/client/share-links.ts'
 import { gatewayApi, type GatewayState } from '../../../../src/api/definitions/gateway.ts'
-import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
+import { type LinkInfo, linksApi, type SharedParents } from '../../../../src/api/definitions/links.ts'
 import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
-import { contains, publishedName, type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
+import type { AbortOptions } from '../../../../src/base/component.ts'
+import { publishedName, type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
@@ -23,13 +25,15 @@ export interface ShareState {
   readonly pin: Shareable
   /** The CID under which the pin is public, if it is. */
   readonly publicCid: string | undefined
-  /** The private links that give access to the item, or to a part of it. */
+  /** All private links of the cluster. */
   readonly links: readonly LinkInfo[]
 }
 
 export interface ShareSectionProps extends ShareState {
   readonly session: Session
   readonly item: Shareable
+  /** The private links that open the item or a part of it, or may do so. */
+  readonly related: readonly RelatedLink[]
   readonly isBusy: boolean
   /**
    * Runs `work`, and reloads the state. On success, shows the warnings that `work` returns. On failure, shows the error
@@ -66,22 +70,24 @@ export async function loadShareState (
     offer,
     pin: { cid, name: item.name },
     publicCid: shared ? content : undefined,
-    links: links.filter((link) => contains(link, item) || contains(item, link))
+    links
   }
 }
 
 /**
- * Searches for a public file that contains the item, which would make the item public too. Returns a warning if one is
- * found. Otherwise, returns a note if some public files could not be searched. The search can take many seconds.
+ * Searches the public files for the content of the item and, with `info`, the private links too. The search can take
+ * many seconds.
  */
-export async function parentWarnings (
-  session: Session,
+export const searchFor = async (
+  { client }: Session,
   item: Shareable,
-  signal?: AbortSignal
-): Promise<readonly string[]> {
-  const calls = clientOf(linksApi, session.client.json, { signal })
-  const { parents: [parent], unchecked } = await calls.sharedParents({ body: { targets: [item] } })
-  return parent === undefined
+  { info, signal }: AbortOptions & { readonly info?: SharingInfo } = {}
+): Promise<SharedParents> =>
+  await clientOf(linksApi, client.json, { signal })
+    .sharedParents({ body: info === undefined ? { targets: [item] } : searchRequest(info, [item]) })
+
+/** Returns a warning if a public file contains the item. Otherwise, returns a note if some could not be searched. */
+export const parentWarnings = ({ parents: [parent], unchecked }: SharedParents): readonly string[] =>
+  parent === undefined
     ? uncheckedNotes(unchecked)
     : [`This content is public, because it is part of “${titleOf(parent)}”. To make it private, stop sharing that.`]
-}

@@ -1,6 +1,7 @@
 /** Ends public and private links, and checks that nothing else keeps the content shared. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { makePrivate } from '../../../../../src/api/client/public-sharing.ts'
+import { type RelatedLink, relatedLinks, searchRequest } from '../../../../../src/api/client/related-links.ts'
 import {
   exposureNotes,
   recordStays,
@@ -8,10 +9,13 @@ import {
   uncheckedNotes
 } from '../../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
+import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { versionId } from '../../../../../src/content/versions/version-ids.ts'
 import type { Shareable } from '../../../../../src/features/sharing/titles.ts'
 import {
   contains,
+  fileKey,
   innerPath,
   missingFileText,
   publishedName,
@@ -22,48 +26,91 @@ import { failOn } from '../../lists/lists.ts'
 import { addressesOf } from './ipns.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'
 
-/** Revokes private links. Returns the revoked IDs, and the servers that have not confirmed a revocation. */
-async function revoke (context: CtlContext, ids: Iterable<string>) {
-  const { client, signal, out } = context
-  const [revoked, servers] = [new Set<string>(), new Set<string>()]
-  for (const id of ids) {
-    await attempt(context, id, async () => {
-      const { unconfirmed } = await clientOf(linksApi, client, { signal }).linkRevoke({ id })
-      await out.value({ id, unconfirmed }, () => `Revoked the private link ${id}\n`)
-      revoked.add(id)
-      for (const name of unconfirmed) servers.add(name)
-    })
+/** Revokes private links, and records the results. */
+class Revocations {
+  readonly requested = new Set<string>()
+  readonly revoked = new Set<string>()
+  /** The names of the servers that have not confirmed a revocation. */
+  readonly unconfirmed = new Set<string>()
+  readonly #context: CtlContext
+
+  constructor (context: CtlContext) {
+    this.#context = context
   }
-  return { revoked, unconfirmed: [...servers] }
+
+  async revoke (ids: Iterable<string>): Promise<void> {
+    const { client, signal, out } = this.#context
+    for (const id of ids) {
+      if (this.requested.has(id)) continue
+      this.requested.add(id)
+      await attempt(this.#context, id, async () => {
+        const { unconfirmed } = await clientOf(linksApi, client, { signal }).linkRevoke({ id })
+        await out.value({ id, unconfirmed }, () => `Revoked the private link ${id}\n`)
+        this.revoked.add(id)
+        for (const name of unconfirmed) this.unconfirmed.add(name)
+      })
+    }
+  }
 }
 
-/**
- * Finds the items that are still public because they are inside another shared pin. Returns:
- * - `parents`, which maps each such item to a shared pin that contains it
- * - `missing`, the items whose path does not exist
- */
-async function sharedParents (context: CtlContext, items: readonly Shareable[]) {
-  const parents = new Map<Shareable | undefined, Shareable>()
-  const missing = new Set<Shareable | undefined>()
-  for (let at = 0; at < items.length; at += maxTargets) {
-    const targets = items.slice(at, at + maxTargets)
-    const found = await clientOf(linksApi, context.client, context).sharedParents({ body: { targets } })
-    for (const parent of found.parents) parents.set(targets[parent.target], parent)
-    for (const index of found.missing) missing.add(targets[index])
+/** The ways in which the content of an item is still shared. */
+interface Finding {
+  /** A shared pin that contains the item. */
+  readonly parent: Shareable | undefined
+  /** True if the path of the item does not exist. */
+  readonly isMissing: boolean
+  readonly related: readonly RelatedLink[]
+}
+
+/** Searches the shared pins, and the given private links, for the content of the items. */
+async function search (
+  context: CtlContext,
+  info: SharingInfo,
+  items: readonly Shareable[],
+  links: readonly LinkInfo[] = []
+): Promise<ReadonlyMap<Shareable, Finding>> {
+  const findings = new Map<Shareable, Finding>()
+  // Earlier releases do not support the search.
+  for (let start = 0; info.private_links === true && start < items.length; start += maxTargets) {
+    const targets = items.slice(start, start + maxTargets)
+    const body = links.length === 0 ? { targets } : searchRequest(info, targets)
+    const found = await clientOf(linksApi, context.client, context).sharedParents({ body })
+    for (const [at, item] of targets.entries()) {
+      findings.set(item, {
+        parent: found.parents.find(({ target }) => target === at),
+        isMissing: found.missing.includes(at),
+        related: relatedLinks(item, links, found, at)
+      })
+    }
     printNotes(context, uncheckedNotes(found.unchecked))
   }
-  return { parents, missing }
+  return findings
 }
+
+/** Returns true for a link within the same name that opens the item or a part of it, and nothing else. */
+const isOwn = (item: Shareable, { link, relation }: RelatedLink): boolean =>
+  fileKey(link) === fileKey(item) && (relation === 'same' || relation === 'inside')
+
+/** Returns false for a link of another name that opens at most some of the item's files, such as a common license. */
+const keepsShared = (item: Shareable, { link, relation }: RelatedLink): boolean =>
+  fileKey(link) === fileKey(item) || relation === 'same' || relation === 'parent'
 
 function stillPublic ({ program }: CtlContext, item: Shareable, parent: Shareable): string {
   const reason = contains(item, parent) ? 'it has a public link' : `it is part of ${titleOf(parent)}`
   return `${titleOf(item)} is still public, because ${reason}. To end that too, run: ${program} unshare ${parent.cid}`
 }
 
-const stillLinked = ({ program }: CtlContext, item: Shareable, link: LinkInfo): string =>
-  `${titleOf(item)} is still shared by a private link to ${
-    titleOf(link)
-  }. To end that too, run: ${program} unshare --link ${link.id}`
+function stillLinked ({ program }: CtlContext, item: Shareable, { link, relation }: RelatedLink): string {
+  const state = relation === undefined
+    ? 'may still be'
+    : relation === 'same' || relation === 'parent'
+    ? 'is still'
+    : 'is still partly'
+  const version = publishedName(link) === undefined || link.cid === item.cid ? '' : ` in version ${versionId(link)}`
+  const subject = `${titleOf(item)} ${state} shared by a private link to ${titleOf(link)}${version}`
+  const doubt = relation === undefined ? ', which could not be searched' : ''
+  return `${subject}${doubt}. To end that too, run: ${program} unshare --link ${link.id}`
+}
 
 async function printResult (context: CtlContext, target: Shareable, changed: boolean): Promise<void> {
   const path = innerPath(target) === '' ? undefined : target.path
@@ -102,39 +149,48 @@ export async function endSharing (
       notes.push('The DHT lists this machine as a provider for up to 48 more hours.')
     })
   }
-  const { revoked, unconfirmed } = await revoke(context, ids)
+  const revocations = new Revocations(context)
+  const { requested, revoked, unconfirmed } = revocations
+  await revocations.revoke(ids)
 
-  // The check for shared parents runs after all targets are unshared, because a later argument may be the parent of an
-  // earlier one. Earlier releases do not support this check.
-  const items = info.private_links === true ? [...targets, ...links.filter(({ id }) => revoked.has(id))] : []
-  const { parents, missing } = await sharedParents(context, items)
-  const remaining = [...parents].flatMap(([item, parent]) =>
-    item === undefined ? [] : stillPublic(context, item, parent)
+  // The search runs after all targets are unshared, because a later argument may be the parent of an earlier one.
+  const findings = await search(context, info, targets, links.filter(({ id, expired }) => !revoked.has(id) && !expired))
+  for (const target of results.keys()) {
+    const own = findings.get(target)?.related.filter((each) => isOwn(target, each)) ?? []
+    if (own.length > 0) results.set(target, true)
+    await revocations.revoke(own.map(({ link }) => link.id))
+  }
+  const ofRevoked = await search(context, info, links.filter(({ id }) => revoked.has(id)))
+  const remaining = [...findings, ...ofRevoked].flatMap(([item, { parent }]) =>
+    parent === undefined ? [] : stillPublic(context, item, parent)
   )
-  const active = links.filter(({ id, expired }) => !revoked.has(id) && !expired)
   let [done, failed] = [0, targets.length - results.size]
   for (const [target, changed] of results) {
-    // Find a private link that still gives access to the target. If the target's path does not exist in this version,
-    // count only the links to other versions, in which the path may exist.
-    const link = active.find((each) =>
-      (contains(each, target) || contains(target, each)) && !(missing.has(target) && each.cid === target.cid)
-    )
-    if (link !== undefined) {
-      remaining.push(stillLinked(context, target, link))
-    } else if (missing.has(target) && !changed) {
+    const { parent, isMissing = false, related = [] } = findings.get(target) ?? {}
+    const open = related.filter(({ link }) => !revoked.has(link.id))
+    const [keeping, others] = [
+      open.filter((each) => keepsShared(target, each)),
+      open.filter((each) => !keepsShared(target, each))
+    ]
+    remaining.push(...keeping.map((each) => stillLinked(context, target, each)))
+    printNotes(context, others.map((each) => `warning: ${stillLinked(context, target, each)}`))
+    if (keeping.length > 0) continue
+    if (isMissing && !changed) {
       failed++
       printNotes(context, [missingFileText(target)])
-    } else if (!parents.has(target)) {
+    } else if (parent === undefined) {
       done++
       await printResult(context, target, changed)
     }
   }
   printNotes(context, remaining)
-  if (done + revoked.size > 0) printNotes(context, [...notes, ...revocationNotes(unconfirmed), ...exposureNotes(info)])
+  if (done + revoked.size > 0) {
+    printNotes(context, [...notes, ...revocationNotes([...unconfirmed]), ...exposureNotes(info)])
+  }
   failOn([
     ...failures(failed, 'file'),
-    ...failures(ids.size - revoked.size, 'link'),
+    ...failures(requested.size - revoked.size, 'link'),
     ...remaining.length === 0 ? [] : ['another link still opens the content'],
-    ...unconfirmed.length === 0 ? [] : ['a server has yet to receive the revocation']
+    ...unconfirmed.size === 0 ? [] : ['a server has yet to receive the revocation']
   ], 'was unshared')
 }

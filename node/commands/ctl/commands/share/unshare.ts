@@ -27,11 +27,11 @@ export const unshare = command({
   notes: namesNote,
   description:
     `Makes shared files private again, and revokes their private links. With NAME/path, revokes the links to that path and to
-everything below it. With a private link, revokes only that link.
+everything below it, and the links to the same content at other paths of that name, such as those from before a move. With a private link, revokes only that link.
 
 Connected machines stop serving the content within seconds, and end running downloads. Copies that others have already
-made remain. If another shared file keeps the content public, or a server has not confirmed a revocation, the command
-names it, and exits with 1.`,
+made remain. If another shared file or private link still opens the content, or a server has not confirmed a revocation, the command
+names it, and exits with 1. A link of another name that opens only some of the files gets a warning.`,
   examples: [
     ['unshare photos', 'end all links to a file'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
