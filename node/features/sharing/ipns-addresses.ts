@@ -43,8 +43,8 @@ const maxListed = 3
 const notPublic =
   'IPNS needs the embedded store on the public IPFS network. Set ipfs_connector.helia.network to "public" and its key serve to "shared", and restart'
 
-const signerLeft = ({ signer, address }: IpnsAddress): string =>
-  `${signer}, which has its key, has left the cluster. Attach the key on another server with "pinswarm share NAME --ipns-key FILE", or give the address up with "pinswarm unshare --ipns ${address}"`
+const signerLeft = ({ signer }: IpnsAddress): string =>
+  `${signer}, which has its key, has left the cluster. Attach the key on another server with "pinswarm share NAME --ipns-key FILE", or give the address up with "pinswarm unshare --ipns ADDRESS"`
 
 /** Loads the code that signs and keeps records, which only a server on the public network needs. */
 async function openRecords ({ peer, ring, content, store, logger, config }: IpnsAddressesComponents, node: PublicNode) {

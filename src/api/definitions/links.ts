@@ -12,7 +12,7 @@ import {
   text,
   time
 } from '../../base/encoding/json-codec.ts'
-import { relations } from '../../features/sharing/content-relation.ts'
+import type { Relation } from '../../features/sharing/content-relation.ts'
 import { define, route } from './definition.ts'
 
 const linkFields = {
@@ -87,7 +87,7 @@ export const linksApi = define({
       links: optional(listOf(struct({
         target: integer,
         id: text,
-        relation: choice(relations).about(
+        relation: choice<Relation>(['same', 'parent', 'inside', 'overlap']).about(
           'the link opens the `same` content, a `parent` folder, an entry `inside` the target, or some of its files'
         )
       }))).about('the valid private links that open content of a target, under any path or name'),

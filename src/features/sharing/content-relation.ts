@@ -3,8 +3,7 @@ import { CID } from 'multiformats/cid'
 import { blockKey } from '../../model/blocks/block.ts'
 
 /** One content is the `same` as another, a `parent` folder of it, `inside` it, or they have an entry in common. */
-export const relations = ['same', 'parent', 'inside', 'overlap'] as const
-export type Relation = typeof relations[number]
+export type Relation = 'same' | 'parent' | 'inside' | 'overlap'
 
 /** The `blockKey` of a file or folder, and those of the files and folders that were found in it. */
 export interface Entries {
