@@ -1,4 +1,5 @@
 /** Decides which private links open a file or folder, for the command line and the dashboard. Pure. */
+import { plural } from '../../base/encoding/counts.ts'
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import type { Relation } from '../../features/sharing/content-relation.ts'
 import { contains, fileKey, innerPath, type Shareable } from '../../features/sharing/titles.ts'
@@ -18,9 +19,10 @@ export const searchRequest = (
 ): Infer<typeof linksApi.sharedParents.body> => ({ targets, links: link_search })
 
 /**
- * Returns the links that open the item or a part of it, or may do so. `found` is the response to a `searchRequest` in
- * which the item has the index `at`, if there is one yet. A link keeps its content when a path is moved or changed, so
- * both a matching path and matching content count.
+ * Returns the links that open the item or a part of it, and those in its name that may do so.
+ * A link keeps its content when a path is moved or changed, so both a matching path and matching content count.
+ *
+ * `found` is the response to a `searchRequest` in which the item has the index `at`. Without it, only paths count.
  */
 export function relatedLinks (
   item: Shareable,
@@ -33,7 +35,7 @@ export function relatedLinks (
   const unchecked = new Set(found.uncheckedLinks)
   // Without a search, a link to another version may have the content under another path.
   const isUnchecked = (link: LinkInfo): boolean =>
-    found.links === undefined ? fileKey(link) === fileKey(item) && link.cid !== item.cid : unchecked.has(link.id)
+    fileKey(link) === fileKey(item) && (found.links === undefined ? link.cid !== item.cid : unchecked.has(link.id))
   return links.flatMap((link): RelatedLink | [] => {
     // If the path does not exist in this version, it may still exist in the others.
     const relation = byContent.get(link.id)
@@ -41,6 +43,9 @@ export function relatedLinks (
     return relation !== undefined || (!isMissing && !link.expired && isUnchecked(link)) ? { link, relation } : []
   })
 }
+
+export const unsearchedNotes = ({ uncheckedLinks: { length } = [] }: SharedParents): readonly string[] =>
+  length === 0 ? [] : [`This content may also be part of ${plural(length, 'private link')} that could not be searched.`]
 
 function relationByPath (link: LinkInfo, item: Shareable): Relation | undefined {
   if (contains(item, link)) return innerPath(link) === innerPath(item) ? 'same' : 'inside'

@@ -25,7 +25,7 @@ it('doubts the links to other versions if the server cannot search links', () =>
   expect(relationsOf({ missing: [] })).toEqual(['parent parent', 'older undefined'])
 })
 
-it('doubts the links that the server could not read', () => {
-  expect(relationsOf({ missing: [], links: [], uncheckedLinks: ['foreign'] }))
-    .toEqual(['parent parent', 'foreign undefined'])
+it('doubts the links within the name that the server could not read', () => {
+  expect(relationsOf({ missing: [], links: [], uncheckedLinks: ['older', 'foreign'] }))
+    .toEqual(['parent parent', 'older undefined'])
 })

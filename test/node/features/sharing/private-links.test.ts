@@ -328,6 +328,11 @@ it('revokes the links to a moved folder, and names the other links that open its
   }
   expect(await run('unshare docs/2024')).toMatchObject(failure('partly shared by a private link to docs/archive in'))
   expect(await Promise.all([stale, unrelated].map(statusOf))).toEqual([200, 404])
+
+  // A path that no longer exists stands for the content of its links.
+  const moved = await linkTo('docs/2024/a')
+  expect(await run('unshare docs/archive')).toMatchObject({ code: 0 })
+  expect(await Promise.all([stale, moved].map(statusOf))).toEqual([404, 404])
 })
 
 it('unshares a name with a scoped token, and says what it cannot check without `read`', async () => {

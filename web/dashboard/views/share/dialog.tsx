@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { relatedLinks } from '../../../../src/api/client/related-links.ts'
+import { relatedLinks, unsearchedNotes } from '../../../../src/api/client/related-links.ts'
 import {
   canShare,
   exposureNotes,
@@ -134,7 +134,7 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
     })
   }
   const props = state && { ...state, session, item, related: relatedLinks(item, state.links, found), isBusy, act }
-  const parents = found === undefined || isPublic ? [] : parentWarnings(found)
+  const parents = found === undefined || isPublic ? [] : [...parentWarnings(found), ...unsearchedNotes(found)]
   const notes = state === undefined ? [] : isPublic ? linkNotes(state.info) : exposureNotes(state.info)
   return (
     <Dialog title={`Share “${titleOf(item)}”`} onClose={onClose}>

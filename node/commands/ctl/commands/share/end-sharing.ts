@@ -1,7 +1,12 @@
 /** Ends public and private links, and checks that nothing else keeps the content shared. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { makePrivate } from '../../../../../src/api/client/public-sharing.ts'
-import { type RelatedLink, relatedLinks, searchRequest } from '../../../../../src/api/client/related-links.ts'
+import {
+  type RelatedLink,
+  relatedLinks,
+  searchRequest,
+  unsearchedNotes
+} from '../../../../../src/api/client/related-links.ts'
 import {
   exposureNotes,
   recordStays,
@@ -68,7 +73,7 @@ async function search (
   info: SharingInfo,
   items: readonly Shareable[],
   links: readonly LinkInfo[] = []
-): Promise<ReadonlyMap<Shareable, Finding>> {
+): Promise<Map<Shareable, Finding>> {
   const findings = new Map<Shareable, Finding>()
   // Earlier releases do not support the search.
   for (let start = 0; info.private_links === true && start < items.length; start += maxTargets) {
@@ -82,7 +87,27 @@ async function search (
         related: relatedLinks(item, links, found, at)
       })
     }
-    printNotes(context, uncheckedNotes(found.unchecked))
+    printNotes(context, [...uncheckedNotes(found.unchecked), ...unsearchedNotes(found)])
+  }
+  return findings
+}
+
+/**
+ * Like `search`. If the path of a target no longer exists, the links that were `revoked` at that path tell which
+ * content it had.
+ */
+async function searchTargets (
+  context: CtlContext,
+  info: SharingInfo,
+  targets: readonly Shareable[],
+  { active, revoked }: Readonly<Record<'active' | 'revoked', readonly LinkInfo[]>>
+): Promise<ReadonlyMap<Shareable, Finding>> {
+  const findings = await search(context, info, targets, active)
+  for (const [target, finding] of findings) {
+    if (!finding.isMissing || active.length === 0) continue
+    const former = await search(context, info, revoked.filter((link) => contains(target, link)), active)
+    const all = [...former.values(), finding].flatMap(({ related }) => related)
+    findings.set(target, { ...finding, related: [...new Map(all.map((each) => [each.link.id, each])).values()] })
   }
   return findings
 }
@@ -154,7 +179,10 @@ export async function endSharing (
   await revocations.revoke(ids)
 
   // The search runs after all targets are unshared, because a later argument may be the parent of an earlier one.
-  const findings = await search(context, info, targets, links.filter(({ id, expired }) => !revoked.has(id) && !expired))
+  const findings = await searchTargets(context, info, targets, {
+    active: links.filter(({ id, expired }) => !revoked.has(id) && !expired),
+    revoked: links.filter(({ id }) => revoked.has(id))
+  })
   for (const target of results.keys()) {
     const own = findings.get(target)?.related.filter((each) => isOwn(target, each)) ?? []
     if (own.length > 0) results.set(target, true)
