@@ -5,8 +5,8 @@ import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../../system/files.ts'
 import { retryWhileInUse } from '../../../system/rename.ts'
+import { partialPathIn } from '../partial.ts'
 import { haveSameContent, linkTargetOf, onDisk } from '../upload/files.ts'
-import { partialPathIn } from './partial.ts'
 
 /** A path at which an entry may be created. */
 export interface Slot {

@@ -13,12 +13,12 @@ import { codeOf } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
 import { type ContentSource, whileReading } from '../content-source.ts'
 import type { Decrypt } from '../encryption.ts'
+import { partialPathIn } from '../partial.ts'
 import { onDisk, reasonOf } from '../upload/files.ts'
 import { makeFolder, moveTo, namesIn, restoreMetadata, type Slot } from './create.ts'
 import type { Deviation, Entry } from './entry.ts'
 import { localEntryAt } from './local-entry.ts'
 import { failureText, LocalFolder, type Placed } from './local-folder.ts'
-import { partialPathIn } from './partial.ts'
 import type { Updater } from './updater.ts'
 
 const concurrentFiles = 8

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { retryWhileInUse } from '../../../system/rename.ts'
 import { UsageError } from '../command.ts'
-import { partialDownloadOf } from './partial.ts'
+import { partialDownloadOf } from '../partial.ts'
 
 /** Returns true if `path` exists. Unlike `existsSync`, it also returns true for a dangling symlink. */
 const isTaken = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined

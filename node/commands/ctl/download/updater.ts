@@ -7,6 +7,7 @@ import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.
 import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { codeOf } from '../../../system/files.ts'
 import { syncFolder } from '../../../system/fsync-directory.ts'
+import { isAbandoned, partialPathIn } from '../partial.ts'
 import { onDisk, reasonOf } from '../upload/files.ts'
 import { makeFolder, namesIn, restoreMetadata, type Slot } from './create.ts'
 import type { Decision } from './decide.ts'
@@ -21,7 +22,6 @@ import {
   requireUnchanged
 } from './local-entry.ts'
 import type { Placed } from './local-folder.ts'
-import { isAbandoned, partialPathIn } from './partial.ts'
 
 /** The errors of a local entry that is protected or in use. The update continues with the other entries. */
 const accessFailures: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM', 'EBUSY'])

@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { lstatSync, readdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { codeOf } from '../../../system/files.ts'
+import { codeOf } from '../../system/files.ts'
 
 const uniquePart = (): string => `${process.pid}-${randomBytes(6).toString('hex')}.partial`
 const entryPrefix = '.pinswarm-'
