@@ -136,7 +136,9 @@ function copiesText ({ kind, named, copies, minimum, missing }: InventoryFile, t
     : '1 item'
   // Just after an upload, even the contacted server may still be pinning the content.
   const fetching = Object.values(missing).filter((reason) => reason === 'fetching').length
-  return `${subject} ${fetching === 0 ? 'has' : 'can get only'} ${copies + fetching} of ${
+  // `missing` covers all versions or shards. A holder that fetches one of them may already count for the worst one.
+  const coming = copies + fetching < minimum ? fetching : 0
+  return `${subject} ${coming === 0 ? 'has' : 'can get only'} ${copies + coming} of ${
     plural(minimum, 'copy', 'copies')
   }`
 }

@@ -73,7 +73,7 @@ fetches it again, and with kubo it gets the status PIN_ERROR. Nothing else is fe
 
 --repair pins lost files again, fetches missing blocks and replaces corrupt ones with a copy from another machine. It never
 removes a file. Content that no machine has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
-whole repository and deletes all corrupt blocks in it.
+whole repository and deletes all corrupt blocks in it. Without --full, it does so only if every needed block has a replacement.
 
 Content that the embedded store has pinned but that is not in the pinset is listed too, but does not change the exit code. --drop-orphans
 moves it to the bin, and refuses while the pinset is not synchronized. To keep it, use "pin add".`,

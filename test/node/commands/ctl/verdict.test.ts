@@ -7,6 +7,7 @@ import { safetyError } from '../../../../node/commands/ctl/import-kubo/report.ts
 import { requireSafe } from '../../../../node/commands/ctl/verdict.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient } from '../../../../src/api/client.ts'
+import { shortageText } from '../../../../src/api/client/verdict.ts'
 import { replicationApi } from '../../../../src/api/definitions/replication.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { handle } from '../../../../src/api/routes/handle.ts'
@@ -128,3 +129,11 @@ describe.each([['safe', 0], ['unknown', 4], ['untrusted', 2], ['unsupported', 2]
     })
   }
 )
+
+it('does not count a holder twice if it has an older version and fetches the current one', () => {
+  const named = { name: 'photos', content: 'content', versions: 2, conflicts: 0, degraded: 1 }
+  const missing = { office: 'fetching', attic: 'full' } as const
+  const file = { cid: 'cid', kind: 'folder', size: 1, state: 'at_risk', copies: 1, minimum: 2, missing, named } as const
+  expect(shortageText({ short: [file], total: 1, peernames: { attic: 'attic' } }))
+    .toBe('an older version has 1 of 2 copies, because attic has no space')
+})
