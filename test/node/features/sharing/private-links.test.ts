@@ -335,6 +335,30 @@ it('revokes the links to a moved folder, and names the other links that open its
   expect(await Promise.all([stale, moved].map(statusOf))).toEqual([404, 404])
 })
 
+it('follows a path that was moved and then edited, and lists the links that it cannot relate', async () => {
+  const peer = await start(withGateway)
+  const run = async (line: string) => await pinswarm(peer, ...line.split(' '))
+  const linkTo = async (target: string): Promise<string> => (await run(`share --private ${target}`)).stdout.trim()
+  const edited = join(await temporaryFolder(), 'edited')
+  await writeFile(edited, 'edited')
+  await publish(peer, 'e', ['s', 'u', 'other'])
+  const links = [await linkTo('e/s'), await linkTo('e/u'), await linkTo('e/other')]
+  // The link to `u` predates an edit, so its content has never been at `v`.
+  for (const line of ['mv e s t', `put e ${edited} t`, `put e ${edited} u`, 'mv e u v']) {
+    expect(await run(`name ${line}`)).toMatchObject({ code: 0 })
+  }
+  const listed = (stderr: string) => stderr.match(/(?<=^ +)\S+(?= in version)/gm)
+
+  const first = await run('unshare e/t')
+  expect([first.code, first.stdout, listed(first.stderr)]).toEqual([0, expect.stringContaining('no longer'), ['e/u']])
+  expect(await Promise.all(links.map(statusOf))).toEqual([404, 200, 200])
+
+  const second = await run('unshare e/v')
+  expect([second.stdout, listed(second.stderr)]).toEqual(['e/v was not shared\n', ['e/u', 'e/other']])
+  expect(await run(/run: pinswarm (.*)/.exec(second.stderr)?.[1] ?? '')).toMatchObject({ code: 0 })
+  expect(await Promise.all(links.map(statusOf))).toEqual([404, 404, 200])
+})
+
 it('unshares a name with a scoped token, and says what it cannot check without `read`', async () => {
   const peer = await start({ ...withGateway, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
   const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })

@@ -29,6 +29,7 @@ import {
 import { type CtlContext, isForPerson } from '../../command.ts'
 import { failOn } from '../../lists/lists.ts'
 import { addressesOf } from './ipns.ts'
+import { type MovedLinks, movedLinks, unrelatedNotes } from './moved-links.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'
 
 /** Revokes private links, and records the results. */
@@ -179,14 +180,19 @@ export async function endSharing (
   await revocations.revoke(ids)
 
   // The search runs after all targets are unshared, because a later argument may be the parent of an earlier one.
+  const active = (): readonly LinkInfo[] => links.filter(({ id, expired }) => !revoked.has(id) && !expired)
   const findings = await searchTargets(context, info, targets, {
-    active: links.filter(({ id, expired }) => !revoked.has(id) && !expired),
+    active: active(),
     revoked: links.filter(({ id }) => revoked.has(id))
   })
+  const moves = new Map<Shareable, MovedLinks>()
   for (const target of results.keys()) {
     const own = findings.get(target)?.related.filter((each) => isOwn(target, each)) ?? []
-    if (own.length > 0) results.set(target, true)
     await revocations.revoke(own.map(({ link }) => link.id))
+    const moved = await movedLinks(context, info, target, active())
+    moves.set(target, moved)
+    await revocations.revoke(moved.former.map(({ id }) => id))
+    if (own.length + moved.former.length > 0) results.set(target, true)
   }
   const ofRevoked = await search(context, info, links.filter(({ id }) => revoked.has(id)))
   const remaining = [...findings, ...ofRevoked].flatMap(([item, { parent }]) =>
@@ -202,6 +208,11 @@ export async function endSharing (
     ]
     remaining.push(...keeping.map((each) => stillLinked(context, target, each)))
     printNotes(context, others.map((each) => `warning: ${stillLinked(context, target, each)}`))
+    // "Was not shared" must not hide a link, so all others are listed then.
+    const { all = [], orphaned = [] } = moves.get(target) ?? {}
+    const unrelated = [...new Set([...orphaned, ...changed ? [] : all])]
+      .filter(({ id }) => !requested.has(id) && !open.some(({ link }) => link.id === id))
+    printNotes(context, unrelatedNotes(context, target, unrelated))
     if (keeping.length > 0) continue
     if (isMissing && !changed) {
       failed++
