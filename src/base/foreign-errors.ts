@@ -15,7 +15,7 @@ const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
   ['fewer_copies', /is pinned, but stored on/],
   ['out_of_space', /(?:store|storage) is full|storage budget|Peers report not enough free space/],
   ['no_provider', /^no connected peer has/],
-  ['path_not_found', /^\/\S+ was not found/],
+  ['path_not_found', /^\/\S+ was not found(?! within)/],
   ['stopping', /the API is stopping/],
   // Go IPFS Cluster, kubo and browsers
   ['pin_not_found', /^pin is not part of the pinset$/],

@@ -93,6 +93,11 @@ test('a server that a folder has outgrown keeps its last version, through gc and
   await expect.poll(async () => (await second.client.names.get('album'))?.versions).toHaveLength(3)
   await second.pinswarm('ipfs gc --local')
   await first.stop('SIGKILL')
+  for (const [verb, path, flags] of [['get', '', ` -o ${join(restored, 'current')}`], ['cat', '/page', '']]) {
+    await expect(second.pinswarm(`${verb} --search-timeout 1s album${path}${flags}`)).rejects.toThrow(
+      new RegExp(`no online machine has the current version of album\\..* ${verb} album@${spare}${path}$`, 'm')
+    )
+  }
   await second.pinswarm(`get album@${spare} -o ${join(restored, 'album')}`)
   for (const { file, bytes } of photos) expect(bytes.equals(await readFile(join(restored, 'album', file)))).toBe(true)
 })

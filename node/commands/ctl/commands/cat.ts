@@ -4,7 +4,8 @@ import { command, type CtlContext, repeated, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import type { Decrypt } from '../encryption.ts'
-import { explainMissing, namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { explainUnreadable } from '../lookup/unavailable.ts'
 
 export const identity = repeated('file', 'decrypt with the age keys in this file; can be repeated', 'i')
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>
@@ -24,12 +25,16 @@ export async function printFile (
     readonly decrypt: Decrypt | undefined
   }
 ): Promise<void> {
-  const node = await sourceOf(context, reader).node(path, { signal: context.signal, timeout })
-    .catch((error: unknown) => explainMissing(error, { path, pin }, argument))
+  const explain = async (error: unknown) => await explainUnreadable(context, 'cat', error, { path, pin }, argument)
+  const node = await sourceOf(context, reader).node(path, { signal: context.signal, timeout }).catch(explain)
   if (node.kind !== 'file') {
     throw new UsageError(`${pin === undefined ? path : argument} is a ${node.kind}, not a file. ${remedy}`)
   }
-  for await (const chunk of decrypt?.(node.content, argument) ?? node.content) await context.out.bytes(chunk)
+  try {
+    for await (const chunk of decrypt?.(node.content, argument) ?? node.content) await context.out.bytes(chunk)
+  } catch (error) {
+    await explain(error)
+  }
 }
 
 const catFlags = { identity, searchTimeout, ...backupFlags } as const

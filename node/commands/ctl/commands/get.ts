@@ -13,7 +13,8 @@ import { createNew } from '../download/new-file.ts'
 import { requireExact } from '../download/report.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import { storedPath } from '../lookup/named-pins.ts'
-import { explainMissing, namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { explainUnreadable } from '../lookup/unavailable.ts'
 import { decryptionOf, identity, printFile } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
@@ -109,19 +110,20 @@ removed before the last backup, add --snapshot.`,
     const [target] = await resolveReadable(context, args)
     if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
+    const explain = async (error: unknown) => await explainUnreadable(context, 'get', error, target, args[0])
     if (flags.update) {
       const { updateInPlace } = await import('../download/update.ts')
       // `get CID/path` keeps the last segment as it is, wherever the system allows that.
       const name = target.pin === undefined && process.platform !== 'win32' ? nameOf(target.path) : newNameOf(target)
       return await updateInPlace(context, { ...flags, target, name, origin: originOf(target), timeout, decrypt })
-        .catch((error: unknown) => explainMissing(error, target, args[0]))
+        .catch(explain)
     }
     const source = sourceOf(context, target.reader)
     const openCar = async () => await source.car(carPath(target), { signal, timeout })
     if (wanted === '-') {
       const remedy = 'Give a path to -o, or use --format car'
       if (!isCar) return await printFile(context, target, { argument: args[0] ?? '', remedy, timeout, decrypt })
-      for await (const chunk of await openCar()) await out.bytes(chunk)
+      for await (const chunk of await openCar().catch(explain)) await out.bytes(chunk)
       return
     }
     const isNew = isCar || target.pin !== undefined
@@ -134,7 +136,7 @@ removed before the last backup, add --snapshot.`,
       return found.map((each) => 'path' in each ? { ...each, path: join(path, relative(to, each.path)) } : each)
     }
     const deviations = await (isNew ? createNew(path, save, err, isCar ? '' : originOf(target)) : save(path))
-      .catch((error: unknown) => explainMissing(error, target, args[0]))
+      .catch(explain)
     if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
     requireExact(deviations, err)
   })

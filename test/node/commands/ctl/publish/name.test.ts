@@ -12,10 +12,12 @@ it('lists, rolls back, changes and removes versions', async () => {
   const [one, two] = [await publish({ a: 'one' }, '--keep-for', '90d'), await publish({ a: 'two' })]
   await succeed('name', 'rollback', '/name/docs', one.id, '--wait')
   expect(await succeed('cat', 'docs/a')).toBe('one')
+  expect((await run('name', 'log', 'docs')).stderr).not.toContain('also stays')
   await succeed('name', 'set', 'docs', '--keep', '3', '--copies', '1', '--share')
   const { stdout, stderr } = await run('name', 'log', 'docs')
   expect(stdout).toContain(`current, shared, same as ${one.id}\n`)
   expect(stderr).toContain('Keeps 3 versions, and each for 90 days')
+  expect(stderr).toContain('A version also stays while it has a private link')
   await names.unshare('docs')
   expect(await succeed('name', 'ls')).toMatch(/\ndocs +\d+ B +4 .* private\n$/)
   for (const id of ['', two.id.slice(1), 'zzzzzz']) {
