@@ -72,8 +72,8 @@ export async function verdictOf (
 ): Promise<Verdict | undefined> {
   const line = isAlone && isInteractive() ? statusLine(err) : undefined
   let reported = ''
-  const onWait = (count: number, verdict: Verdict): void => {
-    const reason = (persists ? problemText(verdict) : undefined) ?? reported
+  const onWait = (count: number, verdict: Verdict, delay: string | undefined): void => {
+    const reason = (persists ? problemText(verdict) : undefined) ?? delay ?? reported
     if (reason !== reported) {
       line?.clear()
       err(`waiting: ${printable(reported = reason)}\n`)

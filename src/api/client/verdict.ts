@@ -34,8 +34,11 @@ export const isConclusive = (verdict: Verdict | undefined): boolean =>
 export interface VerdictOptions extends AbortOptions {
   /** Whether to keep waiting for a copy that no online machine can supply or confirm. @default false */
   readonly persists?: boolean | undefined
-  /** Called with the number of files that are still awaited, and the verdict so far. */
-  readonly onWait?: ((count: number, verdict: Verdict) => void) | undefined
+  /**
+   * Called with the number of files that are still awaited, and the verdict so far. `delay` is a clause that says why
+   * the server cannot tell the state of some files yet, if that is the case.
+   */
+  readonly onWait?: ((count: number, verdict: Verdict, delay: string | undefined) => void) | undefined
   /** Polling interval, in ms. @default 1000 */
   readonly interval?: number | undefined
   readonly clock?: Clock | undefined
@@ -115,7 +118,7 @@ export async function awaitVerdict (
     wasUnknown = new Set(willKnow ? [] : open.filter((cid) => files.get(cid)?.state === 'unknown'))
     // The files that are not safe are checked again too, so that the final verdict is current.
     open = [...awaited, ...[...short, ...unknown].map(({ cid }) => cid)]
-    onWait?.(open.length, verdict)
+    onWait?.(open.length, verdict, willKnow ? delayText(check) : undefined)
     // Rest for as long as the check took, so that a long list does not keep the holders from fetching.
     await clock.sleep(Math.max(interval, monotonicTime(clock) - started), { signal })
   }
@@ -155,15 +158,24 @@ function holdersClause (
   return [peers.size === 1 ? `${machineName(first, peernames[first])} ${one}` : `${peers.size} machines ${many}`]
 }
 
+const unverifiedTexts = ['unverified', 'has not confirmed its copy', 'have not confirmed their copies'] as const
+
+/** Returns a clause that says why a server that is starting or catching up cannot tell the state of some files. */
+function delayText ({ files, caveats, peernames }: FileCheck): string | undefined {
+  const unknown = files.filter(({ state }) => state === 'unknown')
+  if (unknown.length === 0) return undefined
+  const [holders] = holdersClause(unknown, peernames, unverifiedTexts)
+  const cause = caveats.includes('catching_up')
+    ? 'it is catching up with the other servers'
+    : `it is still contacting the other machines${holders === undefined ? '' : `, and ${holders}`}`
+  return `the server cannot count the copies yet, because ${cause}`
+}
+
 /** Returns a clause that says why a verdict is not conclusive. */
 export function doubtText ({ unknown, absent, total, peernames }: Verdict): string {
   const subject = (count: number): string => total === 1 ? 'the content' : `${count} of ${total} items`
   if (unknown.length === 0) return `the server does not list ${subject(absent.length)} as pinned`
-  const [cause] = holdersClause(unknown, peernames, [
-    'unverified',
-    'has not confirmed its copy',
-    'have not confirmed their copies'
-  ])
+  const [cause] = holdersClause(unknown, peernames, unverifiedTexts)
   return `the server cannot tell whether there are enough copies of ${subject(unknown.length)}${
     cause === undefined ? '' : `, because ${cause}`
   }`

@@ -29,12 +29,17 @@ export interface Outcome extends PublishResult {
 
 type Context = PublishContext & { readonly flags: VersionFlags }
 
-/** Returns an error handler for an upload. With `--wait`, it accepts a version that reached too few machines. */
+/**
+ * Returns an error handler for an upload. A version that reached too few machines is published nevertheless. With
+ * `--wait`, the handler accepts that version. Otherwise it names the version, and rethrows the error.
+ */
 export const orShortVersion = (context: Context, name: string) => async (error: unknown): Promise<Outcome> => {
-  if (!context.flags.wait || !isShortUpload(error)) throw error
+  if (!isShortUpload(error)) throw error
   const state = await findName(context, name).catch(() => undefined)
-  if (state === undefined) throw error
-  return { version: state.current, changed: true, uploadError: error }
+  if (state !== undefined && context.flags.wait) return { version: state.current, changed: true, uploadError: error }
+  const version = state === undefined ? 'a new version' : `version ${versionId(state.current, state.versions)}`
+  printNotes(context, [`Published ${name} as ${version}, but it has too few copies.`])
+  throw error
 }
 
 /** Prints the result and, with `--wait`, waits for the copies. `before` is the name's earlier state, if known. */

@@ -62,6 +62,31 @@ it.for(
   expect(await run('add', '--wait', join(folder, 'note'))).toMatchObject(failure(text, code))
 })
 
+it.for([[[], 0], [['--wait-timeout', '3s'], 62]] as const)(
+  'add --wait %j says once that it waits for a server that has just started',
+  async ([flags, code]) => {
+    const { folder, write, run } = await serverThatReports(code === 0 ? 'safe' : 'starting', ['starting', 'starting'])
+    await write({ note: 'text' })
+    const result = await run('add', '--wait', ...flags, join(folder, 'note'))
+    expect([result.code, result.stderr.match(/^waiting: .*/gm)]).toEqual([code, [
+      expect.stringContaining('still contacting the other machines, and attic has not confirmed its copy')
+    ]])
+  }
+)
+
+it('names the version that a publish without --wait has made current, although it fails', async () => {
+  const { names, folder, write, run, state } = await serverThatReports('at_risk')
+  const create = names.publish.bind(names)
+  vi.spyOn(names, 'publish').mockImplementation(async (...args) => {
+    await create(...args)
+    throw new FewerCopiesError('the content', 1, 2, ['attic: no space'])
+  })
+  await write({ note: 'text' })
+  const result = await run('publish', '--name', 'docs', folder)
+  expect(result).toMatchObject(failure(`Published docs as version ${(await state())?.current.cid.slice(-6)}, but`, 2))
+  expect(result.stderr).toContain('attic: no space')
+})
+
 it('fails every wait for a verdict if the state stays unknown', async () => {
   const { base, folder, publish, run } = await serverThatReports('unknown')
   const { version: { content } } = await publish({ note: 'text' })

@@ -398,7 +398,10 @@ it('names the IPNS address whose key is only on a machine that leaves, and keeps
   await vi.waitFor(async () => expect(await share(peer, '--status')).toContain('signed by attic'))
   const warning = `only attic has the key of this IPNS address:\n  /ipns/${address} (site)\n`
   for (const each of [peer, signer]) {
-    expect((await pinswarm(each, 'peers', 'drain', '--status', 'attic')).stderr).toContain(warning)
+    const { stderr } = await pinswarm(each, 'peers', 'drain', '--status', 'attic')
+    for (const text of [warning, `ipns/${address}.key`, `share site --ipns-key ${address}.key\n`]) {
+      expect(stderr).toContain(text)
+    }
   }
   expect((await pinswarm(peer, 'peers', 'drain', '--status', peer.peerId.toString())).stderr).not.toContain('IPNS')
 

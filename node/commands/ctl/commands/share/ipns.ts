@@ -11,6 +11,7 @@ import { canonicalKey } from '../../../../../src/base/encoding/ipns-key.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { parseName } from '../../../../../src/content/versions/syntax.ts'
+import { quoted } from '../../../invocation.ts'
 import { type CtlContext, UsageError } from '../../command.ts'
 import { wrapped } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
@@ -72,12 +73,14 @@ export async function soleSignerWarning ({ client, signal, program, err }: CtlCo
     each.state !== 'detached' && ipns.every((other) => other.address !== each.address || hasKey(other))
   )
   if (sole[0] === undefined) return ''
-  const [these, them] = sole.length === 1 ? ['this IPNS address', 'it'] : ['these IPNS addresses', 'them']
+  const [these, them, address, target] = sole.length === 1
+    ? ['this IPNS address', 'it', sole[0].address, quoted(sole[0].name)]
+    : ['these IPNS addresses', 'them', 'ADDRESS', 'NAME']
   return wrapped(printable(`warning: only ${sole[0].signer} has the key of ${these}:`))
     + sole.map((each) => `  ${printable(`/ipns/${each.address} (${each.name})`)}\n`).join('')
     + wrapped(
-      `Without that machine, no server can update ${them}. Copy ipns/ADDRESS.key from its folder, and attach it on another server:`
-    ) + `  ${program} share NAME --ipns-key FILE\n`
+      `Without that machine, no server can update ${them}. Copy ipns/${address}.key from its folder, and attach it on another server:`
+    ) + `  ${printable(`${program} share ${target} --ipns-key ${address}.key`)}\n`
 }
 
 function ipnsCalls ({ client, signal }: CtlContext, info: SharingInfo) {
