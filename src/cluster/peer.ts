@@ -352,7 +352,7 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
       // With Raft, the consensus sets `dirty` while the cluster has no leader.
       consensus: !background.isConsensusReady || (consensus.name === 'raft' && consensus.progress().dirty),
       ipfs: !metrics.isIpfsUp || (background.isConsensusReady && !background.isReady),
-      sync: !freshness.isSynchronized
+      sync: !freshness.permits('publish')
     }
     return (['consensus', 'ipfs', 'sync'] as const).filter((part) => lacks[part])
   }

@@ -54,7 +54,7 @@ async function openRecords ({ peer, ring, content, store, logger, config }: Ipns
     import('../../ipfs/dht/dht-client.ts')
   ])
   const { consensus, freshness, clock } = peer.context
-  const isCurrent = (): boolean => freshness.isSynchronized && !freshness.isOutdated
+  const isCurrent = (): boolean => freshness.permits('vouch')
   const common = {
     dht: new DhtClient(node.libp2p),
     content,

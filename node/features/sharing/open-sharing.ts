@@ -111,7 +111,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const { nameResolver } = await import('../../ipfs/ipns/sources.ts')
       const resolveName = nameResolver(config().ipfsConnector, publicNode)
       await tracker.startIndexing()
-      const isSyncing = (): boolean => freshness.isSyncing && freshness.contact !== 'dialing'
+      const isSyncing = (): boolean => freshness.decide('read') === 'wait'
       // DHT servers keep an omitted address for a day, so kubo must also learn from the gateway not to use it.
       const refusesProbe = (): boolean => announcing?.gatewayAddress?.decide().omission !== undefined
       const names = { resolveName, resolveOwn: ipns.resolveOwn }
@@ -134,7 +134,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
   }
   const info: TabHost['info'] = async (host) => await sharingInfo(config(), state, host)
   const gatewayUrl = (host: string | null): string => linkBase(config(), gateway.addresses(), host)
-  const service = serverLinks({ links, exposure, log: consensus.log, clock, gatewayUrl })
+  const service = serverLinks({ links, exposure, log: consensus.log, freshness, clock, gatewayUrl })
   let tabHost: TabHost | undefined
   const servingTabs: Startable = {
     start: async () => void (tabHost = { peer, list, info, links: service }),

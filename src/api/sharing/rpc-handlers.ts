@@ -77,7 +77,7 @@ export function sharingHandlers (running: () => TabHost | undefined): RpcHandler
       const [{ peer: { context: { options, consensus, freshness } }, info }] = admit(call)
       if (options.followerMode) throw new FollowerModeError()
       consensus.trust.policy?.requireMember()
-      await freshness.caughtUp(call)
+      await freshness.require('withdraw', call)
       return toText(sharingApi.sharing.response, await info(hostName))
     },
     'Sharing.Links': async function* (cids, call) {

@@ -3,6 +3,8 @@ import type { CID } from 'multiformats/cid'
 import type { Clock } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinNotFoundError } from '../../base/errors.ts'
+import type { Freshness } from '../../cluster/freshness/freshness.ts'
+import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
 import type { Exposure, PinnedContent } from '../../features/sharing/exposure.ts'
 import type { PrivateLinks } from '../../features/sharing/private-links/private-links.ts'
@@ -24,6 +26,8 @@ export interface LinksHost {
   readonly links: PrivateLinks
   readonly exposure: Exposure
   readonly log: Pick<PinLog, 'pinset' | 'settled' | 'confirm'>
+  /** @internal */
+  readonly freshness: Freshness
   readonly clock: Clock
   /** Returns the gateway's address for a caller who reaches this server under `host`, or an empty string. */
   readonly gatewayUrl: (host: string | null) => string
@@ -45,7 +49,7 @@ const serverNames = (names: readonly string[], grant: Grant | undefined): readon
 
 const invalid = (message: string): Error => new CodedError(message, { errorCode: 'invalid_request' })
 
-export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksHost): LinkService {
+export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUrl }: LinksHost): LinkService {
   const infoOf = (id: string, link: Link, { name }: Pin, grant: Grant | undefined): LinkInfo => ({
     ...link,
     creator: isUploadToken(grant) ? undefined : link.creator,
@@ -55,7 +59,8 @@ export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksH
     expired: links.isExpired(link)
   })
   /** Waits until the pinset shows all changes that were acknowledged before this request. */
-  const catchUp = async ({ signal }: LinkCaller): Promise<void> => {
+  const catchUp = async (purpose: Purpose, { signal }: LinkCaller): Promise<void> => {
+    await freshness.require(purpose, { signal })
     await log.settled()
     await log.confirm?.({ signal })
   }
@@ -103,7 +108,7 @@ export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksH
       if (expiresIn !== undefined && (expiresIn < 1 || expiresIn > maxLifetime)) {
         throw invalid('a link must expire in 1 second to 100 years, or never')
       }
-      await catchUp(caller)
+      await catchUp('add', caller)
       const pin = await log.pinset.get(cidParameter(cid), { signal })
       if (pin === undefined || !pin.name.startsWith(visiblePrefix(grant))) throw new PinNotFoundError()
       checkNamePrefix(grant, pin.name)
@@ -156,7 +161,7 @@ export function serverLinks ({ links, exposure, log, clock, gatewayUrl }: LinksH
 
     parents: async ({ targets, links: withLinks }, caller) => {
       const { signal } = caller
-      await catchUp(caller)
+      await catchUp('withdraw', caller)
       const found: Array<{ readonly target: number, readonly content: CID, readonly pin: Pin | undefined }> = []
       const missing: number[] = []
       for (const [target, { cid, path = '' }] of targets.entries()) {

@@ -27,7 +27,8 @@ import type {
 } from '../components.ts'
 import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
-import { Freshness } from '../freshness.ts'
+import { Freshness } from '../freshness/freshness.ts'
+import { PinLookup } from '../freshness/pin-lookup.ts'
 import { withHolderLookup } from '../holders/holder-lookup.ts'
 import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
@@ -41,7 +42,6 @@ import { MetricSync } from '../members/metric-sync.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
-import { PinLookup } from '../pin-lookup.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
 import { MetricsWait } from '../pins/metrics-wait.ts'
@@ -123,7 +123,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     }
   })
   const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))
-  const heads = isCrdt(consensus) ? new HeadsQuery({ ...context, consensus }) : undefined
+  const heads = isCrdt(consensus) ? new HeadsQuery({ ...context, consensus, members }) : undefined
   const acceptance = new Acceptance({ ...context, store: components.store })
   const isEligible = (peer: PeerId): boolean => pipeline.allocation.isEligible(peer)
   const metricsWait = new MetricsWait({
@@ -286,7 +286,7 @@ function createContext (
   transport.adaptTo?.(scale)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
-  const freshness = new Freshness(consensus)
+  const freshness = new Freshness(consensus, clock)
   const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock })
   const metrics = new MetricsPublisher({
     self,
@@ -316,8 +316,7 @@ function createContext (
       held: () => consensus.replay?.pinset.cids() ?? [],
       isNeededOnNode: (pin) => isNeededOnNode({ self, monitor, consensus, identity }, pin),
       reasonToRetain: async (pin, abort, isSpare) => {
-        await freshness.caughtUp(abort)
-        return freshness.lag === undefined && !freshness.isReplaying
+        return await freshness.objection('release', abort) === undefined
           ? await holders.reasonToRetain(pin, abort, isSpare === true, identity().ipfsId?.toString())
           : 'retained: this peer lacks changes of the pinset, which may allocate the pin to it'
       }
@@ -347,7 +346,7 @@ function createContext (
       lookup,
       scale,
       lag: () => freshness.lag,
-      hasLostChanges: () => freshness.hasLostChanges,
+      hasLostChanges: () => freshness.is('lost'),
       admission: components.admission,
       isExternal: components.isExternal
     }

@@ -60,7 +60,7 @@ export async function* repoGcHere (
 ): AsyncGenerator<RepoGc, void> {
   const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
   // The changes that are still arriving may pin stored content.
-  await freshness.caughtUp({ signal })
+  await freshness.require('collect', { signal })
   const closed = new AbortController()
   const waiting: Waiting = new Channel(Infinity)
   const either = anySignal([signal, closed.signal])

@@ -13,10 +13,12 @@ import type { CrdtConsensus } from '../../pinset/consensus/crdt/crdt-consensus.t
 import { decodeBroadcast } from '../../pinset/crdt/broadcast.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
-import { isTab } from './peer-profile.ts'
+import type { Members } from './members.ts'
+import { isOnline, isTab, profileOf } from './peer-profile.ts'
 
 interface Components extends Pick<PeerContext, 'transport' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'> {
   readonly consensus: CrdtConsensus
+  readonly members: Pick<Members, 'otherServers'>
 }
 
 /** The longest time in ms after the start for which the first connections are awaited. */
@@ -27,11 +29,16 @@ const dialTime = 5000
  */
 const announcementTime = { pinswarm: 3000, go: 20_000 }
 const retryDelay = 5000
+/** The time in ms after a server has reported its heads within which its ping arrives. */
+const pingTime = 30_000
 
 interface Query {
   readonly peer: PeerId
-  /** `ignored` means that the peer is a tab, whose pinset does not speak for the cluster. */
-  state: 'open' | 'done' | 'failed' | 'ignored'
+  /**
+   * `held` means that the member list does not permit the peer's changes yet. `ignored` means that the peer is a tab,
+   * whose pinset does not speak for the cluster.
+   */
+  state: 'open' | 'held' | 'done' | 'failed' | 'ignored'
   isServer: boolean
 }
 
@@ -43,6 +50,8 @@ export class HeadsQuery implements Startable {
   readonly #queries = new Map<string, Query>()
   #isDialing = true
   #hasHeard = false
+  /** The Unix time in ms at which a server reported its heads. Undefined once no server is connected. */
+  #serverHeardAt: number | undefined
 
   constructor (components: Components) {
     this.#components = components
@@ -52,7 +61,7 @@ export class HeadsQuery implements Startable {
 
   /** Must be called after the consensus has started. */
   async start (): Promise<void> {
-    const { transport, consensus, clock } = this.#components
+    const { transport, consensus, monitor, clock } = this.#components
     const askAll = (): void => transport.connectedPeers().forEach((peer) => this.#ask(peer))
     this.#undo.push(
       startTimer(clock, dialTime, () => this.dialed()),
@@ -61,8 +70,12 @@ export class HeadsQuery implements Startable {
       consensus.trust.policy?.onChange?.(askAll),
       // The consensus validates the announcements, so only those of trusted peers arrive.
       transport.pubsub.subscribe(consensus.topic, ({ from, data }) => {
-        if (this.#hasHeard) return
-        this.#tasks.spawn('reading announced heads', async () => await this.#received(decodeBroadcast(data), from))
+        const isServer = ['go', 'server'].includes(profileOf(monitor, from).kind)
+        if (isServer ? this.#serverHeardAt !== undefined : this.#hasHeard) return
+        this.#tasks.spawn(
+          'reading announced heads',
+          async () => await this.#received(decodeBroadcast(data), from, isServer)
+        )
       })
     )
     askAll()
@@ -71,7 +84,7 @@ export class HeadsQuery implements Startable {
   async stop (): Promise<void> {
     for (const undo of this.#undo.splice(0)) undo?.()
     await this.#tasks.stop()
-    this.#components.freshness.report('alone', [])
+    this.#components.freshness.reportContact({ stage: 'alone', servers: [], isCutOff: this.#isCutOff })
   }
 
   /** Called when the first attempt to dial the known peers has ended. */
@@ -83,15 +96,35 @@ export class HeadsQuery implements Startable {
   #disconnected (peer: PeerId): void {
     const { transport } = this.#components
     this.#queries.delete(peer.toString())
-    if (transport.connectedPeers().length === 0) this.#hasHeard = false
+    const connected = transport.connectedPeers()
+    if (connected.length === 0) this.#hasHeard = false
+    if (connected.length === 0 || (this.#mayBeServer(peer) && !connected.some(this.#mayBeServer))) {
+      this.#serverHeardAt = undefined
+    }
     this.#report()
   }
 
+  readonly #mayBeServer = (peer: PeerId): boolean =>
+    this.#components.consensus.trust.isTrusted(peer) && !isTab(this.#components.monitor, peer)
+
+  /**
+   * A connection can outlive a suspension of the computer, but pings cannot, because they expire by the system time. So
+   * they must show that another server is still there.
+   */
+  readonly #isCutOff = (): boolean => {
+    const { members, monitor, consensus: { trust }, clock } = this.#components
+    const others = members.otherServers()
+    if (others?.length === 0) return false
+    if (this.#serverHeardAt === undefined) return true
+    return Math.abs(clock.now() - this.#serverHeardAt) > pingTime
+      && others?.some(({ id }) => isOnline(monitor, id) && trust.policy?.holds(id) !== true) !== true
+  }
+
   #ask (peer: PeerId): void {
-    const { consensus, freshness, monitor, clock, log } = this.#components
+    const { consensus, clock, log } = this.#components
     const id = peer.toString()
-    const isWanted = !this.#hasHeard || freshness.isReplaying
-    if (!isWanted || this.#queries.has(id) || !consensus.trust.isTrusted(peer) || isTab(monitor, peer)) return
+    const isWanted = this.#serverHeardAt === undefined || (consensus.replay?.state ?? 'idle') !== 'idle'
+    if (!isWanted || this.#queries.has(id) || !this.#mayBeServer(peer)) return
     const query: Query = { peer, state: 'open', isServer: false }
     this.#queries.set(id, query)
     this.#report()
@@ -105,7 +138,7 @@ export class HeadsQuery implements Startable {
         this.#report()
         if (query.state !== 'failed') return
         await clock.sleep(retryDelay, abort)
-      } while (!this.#hasHeard && this.#queries.get(id) === query)
+      } while (this.#serverHeardAt === undefined && this.#queries.get(id) === query)
     })
   }
 
@@ -117,7 +150,7 @@ export class HeadsQuery implements Startable {
     try {
       const heads = await timedCall(this.#components, peer, 'Replication.Heads', {}, abort)
       query.isServer = true
-      await this.#received(heads, peer)
+      await this.#received(heads, peer, true)
     } catch (error) {
       if (!(error instanceof RpcError) || error.kind === 'client') throw error
       const isGo = query.isServer = !isOwnVersion(await timedCall(this.#components, peer, 'Cluster.Version', {}, abort))
@@ -131,12 +164,12 @@ export class HeadsQuery implements Startable {
 
   /**
    * Waits until the member list permits the peer's changes. That takes half a minute if a member is offline, so a
-   * returning peer works with its saved pinset meanwhile.
+   * returning peer reads and adds with its saved pinset meanwhile.
    */
   async #released (query: Query, abort: AbortOptions): Promise<void> {
     const { consensus: { trust, log }, clock } = this.#components
     const cancel = startTimer(clock, announcementTime.pinswarm, () => {
-      if (log.pinset.count() > 0) query.state = 'failed'
+      if (log.pinset.count() > 0) query.state = 'held'
       this.#report()
     })
     try {
@@ -146,19 +179,28 @@ export class HeadsQuery implements Startable {
     }
   }
 
-  async #received (heads: readonly CID[], from: PeerId): Promise<void> {
+  async #received (heads: readonly CID[], from: PeerId, isServer: boolean): Promise<void> {
     const { consensus, transport } = this.#components
     await consensus.catchUp(heads, from)
     // A peer without heads may be new itself, so the other peers are still awaited.
-    this.#hasHeard ||= heads.length > 0 && transport.connectedPeers().length > 0
+    if (heads.length > 0 && transport.connectedPeers().length > 0) this.#heard(isServer)
     this.#report()
+  }
+
+  #heard (isServer: boolean): void {
+    this.#hasHeard = true
+    if (isServer) this.#serverHeardAt ??= this.#components.clock.now()
   }
 
   #report (): void {
     const queries = [...this.#queries.values()]
     const has = (state: Query['state']): boolean => queries.some((query) => query.state === state)
-    this.#hasHeard ||= has('done') && !has('open')
-    const contact = this.#hasHeard ? 'heard' : has('open') ? 'asking' : this.#isDialing ? 'dialing' : 'alone'
-    this.#components.freshness.report(contact, queries.filter(({ isServer }) => isServer).map(({ peer }) => peer))
+    if (has('done') && !has('open')) this.#heard(true)
+    const unheard = has('open') ? 'asking' : has('held') ? 'listWait' : this.#isDialing ? 'starting' : 'alone'
+    this.#components.freshness.reportContact({
+      stage: this.#hasHeard ? 'heard' : unheard,
+      servers: queries.filter(({ isServer }) => isServer).map(({ peer }) => peer),
+      isCutOff: this.#isCutOff
+    })
   }
 }

@@ -115,6 +115,11 @@ export class Members {
     return servers.some(({ id, state }) => state === 'present' && agreeing.has(id.toString()))
   }
 
+  /** Lists the other trusted servers, online or not. Returns undefined until the stored members are loaded. */
+  otherServers (): readonly Member[] | undefined {
+    return this.#isLoaded ? this.#trustedServers() : undefined
+  }
+
   #trustedServers (): readonly KnownMember[] {
     return [...this.#known.values()].filter(({ id, kind }) =>
       kind === 'server' && this.#components.consensus.trust.isTrusted(id)

@@ -3,50 +3,31 @@ import type { CID } from 'multiformats/cid'
 import { forEachConcurrently, mapConcurrently } from '../../base/async/concurrently.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
-import { FollowerModeError, PinRefusedError } from '../../base/errors.ts'
-import { catchesUp, type LogProgress } from '../../model/log-progress.ts'
+import { FollowerModeError } from '../../base/errors.ts'
 import type { Pin } from '../../model/pin/pin.ts'
-import { partialPinsetError } from '../../pinset/reader/held-pinset.ts'
 import type { EditorContext } from '../components.ts'
+import type { GuardOptions } from '../freshness/freshness.ts'
+import type { Purpose } from '../freshness/policy.ts'
 import { hasChangesOf } from '../members/known-changes.ts'
 
 const chunkSize = 500
 /** Chunks overlap, because each one waits for its CRDT batch to be committed. */
 const concurrentChunks = 4
 
-/** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
+/**
+ * Rejects if this peer cannot write, or if the state of its pinset does not permit the purpose. Otherwise waits until
+ * the pinset has every acknowledged change.
+ */
 export async function catchUp (
   { options, consensus: { log }, freshness, requireTrust }: EditorContext,
-  abort: AbortOptions
+  purpose: Purpose,
+  { signal, target }: GuardOptions
 ): Promise<void> {
   if (options.followerMode) throw new FollowerModeError()
-  await requireTrust(abort)
-  await freshness.caughtUp(abort)
-  await log.confirm?.(abort)
+  await requireTrust({ signal })
+  await freshness.require(purpose, { signal, target })
+  await log.confirm?.({ signal })
   await log.settled()
-}
-
-/** Like `catchUp`, but also rejects after a stalled replay, because an edit could undo a removal that it holds back. */
-export async function catchUpForEdit (components: EditorContext, abort: AbortOptions): Promise<void> {
-  const { replay } = components.consensus
-  await catchUp(components, abort)
-  if (replay?.state === 'stalled' && replay.pinset.isHolding) throw partialPinsetError('changed')
-}
-
-/** Waits briefly for the changes that this peer knows of but has not applied, and rejects if some remain. */
-export async function requireSynced (
-  { consensus, freshness, clock }: EditorContext,
-  abort: AbortOptions
-): Promise<void> {
-  // A peer that lags does not know how many changes it lacks, so treat that number as infinite.
-  const read = async (): Promise<LogProgress> => ({
-    ...consensus.progress(),
-    ...(freshness.lag !== undefined || freshness.isReplaying) && { known: Infinity }
-  })
-  if (await catchesUp(read, clock, abort)) return
-  throw new PinRefusedError('this machine is still receiving the pinset. Follow it with "health sync"', {
-    errorCode: 'conflict'
-  })
 }
 
 /**

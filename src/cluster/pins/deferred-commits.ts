@@ -20,7 +20,7 @@ async function commitAll ({ freshness, deferred, pipeline, acceptance, log }: Co
   for (const { requested: { cid } } of deferred.all()) {
     // Read the add again, because it may have been removed or repeated meanwhile.
     const add = deferred.get(cid)
-    if (add === undefined || freshness.contact !== 'heard') continue
+    if (add === undefined || !freshness.knowsHeads) continue
     try {
       await acceptance.require(abort)
       await pipeline.submit(add.requested, { ...abort, keep: { keepName: add.keepName } })
@@ -37,7 +37,7 @@ export function deferredCommits (components: Components): Startable {
   const { freshness, deferred, clock } = components
   const tasks = new TaskGroup(components)
   const sleeper = new Wakeable(clock)
-  const stateOf = (): string => [freshness.contact, freshness.isReplaying, freshness.servers.length].join()
+  const stateOf = (): string => [freshness.knowsHeads, freshness.decide('add'), freshness.servers.length].join()
   let unlisten: (() => void) | undefined
   return {
     start: async () => {
@@ -46,7 +46,7 @@ export function deferredCommits (components: Components): Startable {
       tasks.spawn('committing offline adds', async (abort) => {
         while (!abort.signal.aborted) {
           tried = stateOf()
-          if (freshness.contact === 'heard' && deferred.all().length > 0) {
+          if (freshness.knowsHeads && deferred.all().length > 0) {
             await freshness.whileMerging(async () => await commitAll(components, abort))
           }
           if (stateOf() === tried) await sleeper.sleep(retryDelay, abort.signal)

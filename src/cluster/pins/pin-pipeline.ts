@@ -23,6 +23,7 @@ import { isEverywhere, pinWith } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import type { ChangeOptions } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
+import type { Purpose } from '../freshness/policy.ts'
 import type { Members } from '../members/members.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
@@ -179,7 +180,9 @@ export class PinPipeline {
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const { log } = this.#components.consensus
-    const pin = await this.#existing(cid, abort)
+    // A deferred add can be removed in any state. The consensus guards the removal of a pin that it replaces.
+    const purpose = this.#components.deferred?.has(cid) === true ? 'add' : 'remove'
+    const pin = await this.#existing(cid, purpose, abort)
     switch (pin.type) {
       case 'pin':
         break
@@ -205,9 +208,9 @@ export class PinPipeline {
    * Returns the pin, or throws PinNotFoundError. With Raft, the local pinset may lag behind, so if the pin is missing,
    * this peer catches up with the leader and looks again.
    */
-  async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
+  async #existing (cid: CID, purpose: Purpose, abort: AbortOptions): Promise<Pin> {
     const { consensus: { log }, freshness } = this.#components
-    await freshness.caughtUp(abort)
+    await freshness.require(purpose, abort)
     let pin = await log.pinset.get(cid, abort)
     if (pin === undefined && await log.confirm?.(abort) !== undefined) pin = await log.pinset.get(cid, abort)
     if (pin === undefined) throw new PinNotFoundError()
@@ -218,7 +221,7 @@ export class PinPipeline {
   async #update (requested: Pin, from: CID, { checkReplaced, ...abort }: PinCallOptions): Promise<Pin> {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
-    const existing = await this.#existing(from, abort)
+    const existing = await this.#existing(from, 'add', abort)
     if (existing.type !== 'pin') throw invalidPin('this pin type cannot be updated')
     if (recordKey in existing.metadata) throw versionRefusal()
     const now = clock.now()

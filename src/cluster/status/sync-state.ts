@@ -4,7 +4,7 @@ import type { SyncState } from '../types.ts'
 
 export const syncState = ({ consensus, freshness, tracker }: PeerContext): SyncState => ({
   ...freshness.progress(),
-  ...freshness.hasLostChanges && { lostChanges: true },
+  ...freshness.is('lost') && { lostChanges: true },
   ...freshness.isSyncing && { syncing: true },
   pins: consensus.log.pinset.count(),
   ...tracker.counts(),

@@ -120,7 +120,7 @@ export class Maintenance {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
           // Stop if this peer lacks or has lost changes, because one of them may have extended the expiry.
-          if (freshness.isOutdated) return
+          if (!freshness.permits('release')) return
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Shards and cluster DAGs are removed together with the last root that lists them.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue

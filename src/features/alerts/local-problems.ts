@@ -39,7 +39,7 @@ export function localSources (
     { name: 'disk', find: disk },
     { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
     { name: 'member_limit', find: () => peer.isOverMemberLimit ? memberLimit() : undefined },
-    { name: 'pinset_lost', find: () => freshness.hasLostChanges ? pinsetLoss() : undefined },
+    { name: 'pinset_lost', find: () => freshness.is('lost') ? pinsetLoss() : undefined },
     { name: 'retention', find: () => peer.retentionProblem },
     { name: 'untrusted', find: () => peer.ignoredChanges }
   ]

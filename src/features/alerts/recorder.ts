@@ -195,8 +195,8 @@ export class Recorder implements Startable {
   #watch ({ freshness, consensus }: SyncState): void {
     let isReady = false
     const update = (): void => {
-      if (!isReady || freshness.contact === 'asking') this.#catchingUpSince ??= this.#components.clock.now()
-      else if (this.#catchingUpSince !== undefined && !freshness.isReplaying) {
+      if (!isReady || freshness.is('asking')) this.#catchingUpSince ??= this.#components.clock.now()
+      else if (this.#catchingUpSince !== undefined && (consensus.replay?.state ?? 'idle') === 'idle') {
         this.#recordPins()
         this.#catchingUpSince = undefined
       }

@@ -109,7 +109,7 @@ export async function* erasePins (
   { signal }: AbortOptions = {}
 ): AsyncGenerator<EraseResult> {
   const abort = { signal }
-  await catchUp(components, abort)
+  await catchUp(components, 'remove', abort)
   // Wait for the changes of the other peers, because one of them may just have removed a pin, or pinned it again.
   await hasAllChanges(components, abort)
   await components.removals.flush()

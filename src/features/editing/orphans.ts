@@ -13,18 +13,13 @@ import { unpinNow } from './local-unpin.ts'
 
 /** Returns the reason why the pinset may be incomplete, if there is one. */
 export async function doubtOf (components: EditorContext, abort: AbortOptions): Promise<string | undefined> {
-  const { self, consensus, freshness, members } = components
-  const isCurrent = await hasAllChanges(components, abort)
+  const { consensus, freshness } = components
+  const hasAll = await hasAllChanges(components, abort)
   if (consensus.progress().height === 0) {
     return 'it has no history. Connect this machine to its cluster, or run "state import"'
   }
-  if (!isCurrent || !freshness.isSynchronized) return 'changes are missing. Follow the progress with "health sync"'
-  const hasOthers = members().some(({ id, kind }) =>
-    kind === 'server' && !id.equals(self) && consensus.trust.isTrusted(id)
-  )
-  return consensus.name === 'crdt' && hasOthers && consensus.heardAt() === -Infinity
-    ? 'no other server has announced its state yet. Start one, and try again in a minute'
-    : undefined
+  return await freshness.objection('dropOrphans', abort)
+    ?? (hasAll ? undefined : 'changes are missing. Follow the progress with "health sync"')
 }
 
 export async function* orphanedPins (

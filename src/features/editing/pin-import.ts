@@ -4,7 +4,6 @@ import { abortWith } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { FollowerModeError, InsufficientAllocationsError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
-import { requireSynced } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
@@ -25,11 +24,11 @@ export async function importPin (
   request: PinImport,
   abort: AbortOptions = {}
 ): Promise<ImportResult> {
-  const { consensus, options, requireTrust } = components
+  const { consensus, options, freshness, requireTrust } = components
   if (options.followerMode) throw new FollowerModeError()
   await requireTrust(abort)
   // Require a synced pinset, so that the import cannot overwrite a pin that this peer has not received yet.
-  await requireSynced(components, abort)
+  await freshness.require('publish', { ...abort, target: request.pin })
   const pin = prepared(components, request.pin)
   const existing = await consensus.log.pinset.get(pin.cid, abort)
   if (pin.type === 'meta-pin') {

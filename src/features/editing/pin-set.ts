@@ -3,7 +3,7 @@ import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
-import { catchUpForEdit, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
+import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { rootsByPart } from '../../cluster/pins/shard-removal.ts'
 import { hasHigherFactor, partName, partsOf } from '../../cluster/pins/shards.ts'
@@ -39,7 +39,7 @@ export async function* setPins (
   if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
     throw new PinRefusedError('the expiry is in the past', { errorCode: 'invalid_request' })
   }
-  await catchUpForEdit(components, { signal })
+  await catchUp(components, 'rewrite', { signal })
   const request = new EditRequest(components, edit, options)
   const types = pinTypeFlag('pin') | pinTypeFlag('meta-pin')
   const targets = Symbol.iterator in pins
@@ -129,6 +129,7 @@ class EditRequest {
   async #plan (target: CID | Pin, findFloors: () => Promise<void>): Promise<Plan> {
     const { check, signal } = this.#options
     const { pinset } = this.#components.consensus.log
+    await this.#components.freshness.require('rewrite', { signal, target: 'cid' in target ? target : { cid: target } })
     const root = 'cid' in target ? target : await pinset.get(target, { signal })
     if (root === undefined) throw new PinNotFoundError()
     check?.(root)

@@ -6,7 +6,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
 import { type Copy, HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
-import { catchUpForEdit, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
+import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import { distinct } from '../../model/blocks/block.ts'
@@ -55,7 +55,7 @@ export async function* restorePins (
   options: RestoreOptions = {}
 ): AsyncGenerator<RestoreResult> {
   const { signal } = options
-  await catchUpForEdit(components, { signal })
+  await catchUp(components, 'rewrite', { signal })
   await components.removals.flush()
   const isList = Symbol.iterator in pins
   const request = new RestoreRequest(components, isList ? { ...options, includeExpired: true } : options)
@@ -124,9 +124,10 @@ class RestoreRequest {
   }
 
   async #plan (target: CID | RemovedPin): Promise<Plan | RestoreResult> {
-    const { consensus: { log: { pinset } }, removals } = this.#components
+    const { consensus: { log: { pinset } }, freshness, removals } = this.#components
     const { check, includeExpired = false, signal } = this.#options
     const cid = 'pin' in target ? target.pin.cid : target
+    await freshness.require('rewrite', { signal, target: { cid } })
     if (await pinset.has(cid, { signal })) return { cid, outcome: 'exists' }
     const root = ('pin' in target ? target : await removals.get(cid, { signal }))?.pin
     if (root === undefined) {

@@ -13,7 +13,7 @@ import { timingFor } from '../../cluster/holders/timing.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
-import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import { catchUp } from '../../cluster/pins/bulk.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import type { NameState, NameVersion } from '../../content/versions/names.ts'
 import { readName, readNames } from '../../content/versions/reader.ts'
@@ -80,7 +80,7 @@ export class VersionPruner {
 
   async run (abort: AbortOptions): Promise<void> {
     const { options, consensus, freshness, clock, log } = this.#components
-    if (options.followerMode || consensus.trust.includesSelf?.() === false || freshness.hasLostChanges) {
+    if (options.followerMode || consensus.trust.includesSelf?.() === false || freshness.is('lost')) {
       return this.#blocked.clear()
     }
     await this.#jumps.check()
@@ -122,8 +122,7 @@ export class VersionPruner {
     name: string,
     abort: AbortOptions
   ): Promise<{ readonly state?: NameState, readonly expendable: readonly Expendable[] }> {
-    await catchUp(this.#components, abort)
-    await requireSynced(this.#components, abort)
+    await catchUp(this.#components, 'revise', abort)
     const state = await readName(this.#components.consensus.log.pinset, name, abort)
     return typeof state === 'object' ? { state, expendable: this.#expendable(state) } : { expendable: [] }
   }

@@ -1,6 +1,6 @@
 /** The RPC methods through which browser tabs change names. */
 import type { EditorContext } from '../../cluster/components.ts'
-import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import { catchUp } from '../../cluster/pins/bulk.ts'
 import { HeadsChangedError, type Names, type NameVersion } from '../../content/versions/names.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
@@ -11,8 +11,7 @@ const encoded = (versions: readonly NameVersion[]): readonly string[] =>
 
 export const nameHandlers = (components: EditorContext, names: Names): RpcHandlers => ({
   'Names.Ready': async (_, { signal }) => {
-    await catchUp(components, { signal })
-    await requireSynced(components, { signal })
+    await catchUp(components, 'publish', { signal })
     return {}
   },
   'Names.Publish': async function* (parts, { signal }) {

@@ -4,7 +4,8 @@ import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { abortWith, startTimer } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
-import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import type { Purpose } from '../../cluster/freshness/policy.ts'
+import { catchUp } from '../../cluster/pins/bulk.ts'
 import type {
   Names,
   NameSource,
@@ -15,7 +16,7 @@ import type {
 } from '../../content/versions/names.ts'
 import { nameNotFound } from '../../content/versions/names.ts'
 import { nameReader } from '../../content/versions/reader.ts'
-import { parseName } from '../../content/versions/syntax.ts'
+import { parseName, versionPrefix } from '../../content/versions/syntax.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
@@ -41,12 +42,13 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
    */
   async function locked<T> (
     name: string,
+    purpose: Purpose,
     abort: AbortOptions,
     change: (state: NameState | undefined) => Promise<T>
   ): Promise<T> {
     const release = await locks.acquire(name, abort.signal)
     try {
-      await catchUp(components, abort)
+      await catchUp(components, purpose, abort)
       return await change(await reader.get(name, abort))
     } finally {
       await log.settled().finally(release)
@@ -66,9 +68,8 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
     let publication: Publication | undefined
     try {
       await log.writable?.({ signal })
-      await catchUp(components, { signal })
-      // Require a synced pinset, because a version that has not arrived yet may be shared, or have other settings.
-      await requireSynced(components, { signal })
+      // A version that has not arrived yet may be shared, or have other settings.
+      await catchUp(components, 'publish', { signal, target: { pinName: versionPrefix + name } })
       const state = view(await reader.get(name, { signal }))
       const earlier = earlierResult(state, request)
       if (earlier !== undefined) return earlier
@@ -88,6 +89,7 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
       const write = async (): Promise<PublishResult> =>
         await locked(
           name,
+          'add',
           { signal },
           async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
         )
@@ -115,7 +117,7 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
     },
 
     remove: async (name, { version, signal } = {}) =>
-      await locked(parseName(name), { signal }, async (state) => {
+      await locked(parseName(name), 'remove', { signal }, async (state) => {
         if (state === undefined) throw nameNotFound(name)
         const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
         if (removed.length === 0) throw nameNotFound(name, version)
@@ -125,7 +127,7 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
       }),
 
     unshare: async (name, { signal } = {}) =>
-      await locked(parseName(name), { signal }, async (state) => {
+      await locked(parseName(name), 'withdraw', { signal }, async (state) => {
         if (state === undefined) throw nameNotFound(name)
         const marked = state.versions.filter(({ shared }) => shared)
         for (const { cid } of marked) {

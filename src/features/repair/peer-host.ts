@@ -27,8 +27,6 @@ import type { SurveyHost } from './reconciler/survey.ts'
 import { ShardLists } from './shard-lists.ts'
 
 export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
-  /** Returns true if changes of the pinset have been missing for the grace period. */
-  readonly isGapOverdue: () => boolean
   /** Returns true while this peer has not run long enough to know all other peers. */
   readonly isStarting: () => boolean
   /** Returns the peers that are being drained. */
@@ -296,15 +294,13 @@ export class PeerHost implements ReconcilerHost {
       && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
   }
 
-  isCurrent = (): boolean => this.#components.freshness.isSynchronized && !this.#isAhead()
+  isCurrent = (): boolean => this.#components.freshness.permits('report') && !this.#isAhead()
 
-  /**
-   * Returns true if changes of the pinset have been missing for at least the grace period. Returns false if another
-   * server has the missing changes, because this peer must then wait for them.
-   */
-  hasGap = (): boolean =>
-    this.#components.isGapOverdue() && this.#components.freshness.lag === undefined
-    && !this.#components.freshness.isReplaying && !this.#isAhead()
+  /** Returns true if copies may be added although changes of the pinset are missing. */
+  hasGap = (): boolean => {
+    const { freshness } = this.#components
+    return freshness.permits('repair') && !freshness.permits('report') && !this.#isAhead()
+  }
 
   #isAhead (): boolean {
     return (clockLead(this.#components) ?? 0) > 0

@@ -111,7 +111,6 @@ export class Replication implements ReplicationService {
     const host = this.#host = new PeerHost({
       ...components,
       draining: () => this.drains.draining(),
-      isGapOverdue: () => this.gaps.overdue > 0,
       isStarting: () => this.#isStarting()
     })
     const requests = statusRequests(components)
@@ -405,7 +404,7 @@ export class Replication implements ReplicationService {
     const applies = {
       starting,
       isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
-      syncing: lag !== undefined || !this.#components.freshness.isSynchronized,
+      syncing: lag !== undefined || !this.#components.freshness.permits('report'),
       catching_up: lag === 'catching_up',
       behind: lag === 'behind',
       pinset_lost: this.pinsetLoss.isActive

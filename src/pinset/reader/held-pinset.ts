@@ -5,14 +5,14 @@
  * <ns>/x/h       empty; the pinset was empty before the replay
  * <ns>/x/h<key>  the encoded pin that readers see; empty if they see none
  */
+import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
-import { PinRefusedError } from '../../base/errors.ts'
 import { prefixRange, type StoreOperation } from '../../base/store/store.ts'
 import { cidKey, keyToCid } from '../../model/pin/keys.ts'
 import { encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
-import { belongsToName } from '../../model/pin/versions.ts'
+import { belongsToName, versionPrefix } from '../../model/pin/versions.ts'
 import type { ItemChange } from '../records/effects.ts'
 import type { ChangeHolder, Journal, Records, Timing } from '../records/records.ts'
 import { OverlaidPinset } from './overlaid-pinset.ts'
@@ -26,12 +26,15 @@ const releasedAtOnce = 500
 const maxArrived = 20_000
 const noValue = new Uint8Array(0)
 
-/** Returns the error for a change that a stalled replay does not permit. */
-export const partialPinsetError = (action: 'changed' | 'removed'): Error =>
-  new PinRefusedError(
-    `nothing was ${action}, because this machine has received only a part of the pinset. Connect it to a server that has the rest. "health sync" shows the progress`,
-    { errorCode: 'conflict' }
-  )
+/** @internal */
+export const giveUpAdvice =
+  'If the machine that made the missing changes will not return, run "pinswarm health sync --give-up"'
+/** The cause and the remedy if a stalled replay does not permit a change. @internal */
+export const partialPinsetReason =
+  `this machine has received only a part of the pinset. Connect it to a server that has the rest. ${giveUpAdvice}`
+
+/** A pin, or all pins with a name. @internal */
+export type HeldTarget = { readonly cid: CID } | { readonly pinName: string }
 
 /** @internal */
 export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
@@ -42,6 +45,8 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
   readonly #hooks: PinsetHooks
   /** The keys that have received a current change since the holding began. */
   readonly #current = new Set<string>()
+  /** The pin names of the versions that a first sync has brought. */
+  readonly #hiddenNames = new Set<string>()
   /** All pins that a first sync has brought, by key. Undefined if there are too many, or after a restart. */
   #arrived: Map<string, Pin> | undefined
 
@@ -65,6 +70,21 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
     return this.#current.has(cidKey(cid))
   }
 
+  /** Returns true if readers do not see the stored value of a pin, or of one of the pins with a name. */
+  async isHeld (target: HeldTarget): Promise<boolean> {
+    if (!this.isHolding) return false
+    if ('cid' in target) {
+      const key = cidKey(target.cid)
+      if (!this.covers(key)) return false
+      const [shown, stored] = [this.entryOf(key), await this.stored.get(target.cid)]
+      return shown && stored ? !equals(encodePin(shown), encodePin(stored)) : shown !== stored
+    }
+    for (const pinset of [this.stored, this]) {
+      for await (const pin of pinset.pins({ name: target.pinName })) if (await this.isHeld(pin)) return true
+    }
+    return false
+  }
+
   /** Yields the CIDs of the held changes. Their content may be stored already, and must not count as garbage. */
   *cids (): Generator<CID> {
     for (const key of this.entries.keys()) yield keyToCid(key)
@@ -80,6 +100,10 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
         this.entries.set(name.slice(this.#prefix.length), value.length === 0 ? undefined : value)
       }
     }
+    this.#hiddenNames.clear()
+    for await (const pin of this.hidesBase ? this.stored.pins({ namePrefix: versionPrefix }) : []) {
+      if (!this.#hiddenNames.has(pin.name) && await this.isHeld(pin)) this.#hiddenNames.add(pin.name)
+    }
   }
 
   record (changes: ReadonlyArray<ItemChange<Pin>>, batch: StoreOperation[], timing: Timing): () => void {
@@ -88,6 +112,7 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
       batch.push({ type: 'put', key: this.#prefix, value: noValue })
       return () => {
         for (const { key, item } of changes) {
+          if (item !== undefined && belongsToName(item)) this.#hiddenNames.add(item.name)
           if (item === undefined) this.#arrived?.delete(key)
           else if ((this.#arrived?.set(key, item).size ?? 0) > maxArrived) this.#arrived = undefined
         }
@@ -117,6 +142,7 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
     this.entries.clear()
     this.hidesBase = false
     this.#current.clear()
+    this.#hiddenNames.clear()
     this.#arrived = undefined
     for await (const pin of wasEmpty ? arrived ?? this.stored.pins({ signal }) : []) {
       if (held.size === 0 || !held.has(cidKey(pin.cid))) this.#hooks.pinned(pin)
@@ -137,12 +163,13 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
 
   /**
    * Decides whether a change waits for the end of the replay. A new change to a version of a name waits too, because
-   * the current version follows from all versions, and the others may still be missing.
+   * the current version follows from all versions, and the others may still be missing. Once a first sync has
+   * stalled, that applies only to the names whose other versions are hidden.
    */
   #holds ({ item, removed }: ItemChange<Pin>, timing: Timing): boolean {
     if (timing === 'replayed') return true
     const pin = item ?? removed
-    return (timing === 'concurrent' || this.hidesBase) && pin !== undefined && belongsToName(pin)
+    return pin !== undefined && belongsToName(pin) && (timing === 'concurrent' || this.#hiddenNames.has(pin.name))
   }
 
   /** Keeps the value that a key had before the change. Returns the operation that stores it. */

@@ -15,8 +15,8 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { leanHeap } from '../../../node/bin/lean-heap.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
-import { silentLogger } from '../../../src/base/component.ts'
-import { Freshness } from '../../../src/cluster/freshness.ts'
+import { silentLogger, systemClock } from '../../../src/base/component.ts'
+import { Freshness } from '../../../src/cluster/freshness/freshness.ts'
 import { Members } from '../../../src/cluster/members/members.ts'
 import { type HostComponents, PeerHost } from '../../../src/features/repair/peer-host.ts'
 import { Reconciler } from '../../../src/features/repair/reconciler/reconciler.ts'
@@ -104,7 +104,7 @@ async function openPeer (folder: string) {
     clock,
     monitor,
     consensus,
-    freshness: new Freshness(consensus),
+    freshness: new Freshness(consensus, systemClock),
     log: silentLogger.forComponent('bench'),
     random: Math.random,
     options: { peername: 'bench', replicationRepair: true, monitorPingInterval: pingInterval },
@@ -139,8 +139,7 @@ async function openPeer (folder: string) {
       ...context,
       members: () => members.all(),
       draining: () => new Set(),
-      isStarting: () => false,
-      isGapOverdue: () => false
+      isStarting: () => false
     }),
     ping: async () => {
       publish(

@@ -154,7 +154,7 @@ export class EmbeddedIpfs implements SimIpfs {
     const ready = async (): Promise<void> => await peer.ready()
     const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
     this.#links = new PrivateLinks({ peer, store, openness: () => ({ servesAll: false, kubo: false }) })
-    const { self, consensus: { log } } = peer.context
+    const { self, freshness, consensus: { log } } = peer.context
     const content = new PublicContent(
       { self, pinset: log.pinset, connector, store, clock, log: peer.context.log },
       'shared'
@@ -163,7 +163,7 @@ export class EmbeddedIpfs implements SimIpfs {
     const tabHost: TabHost = {
       peer,
       list: membership?.list ?? new Map(),
-      links: serverLinks({ links: this.#links, exposure, log, clock, gatewayUrl: () => this.gatewayUrl }),
+      links: serverLinks({ links: this.#links, exposure, log, freshness, clock, gatewayUrl: () => this.gatewayUrl }),
       info: async () => ({ url: this.gatewayUrl, serves_all: false, public_network: false, kubo: false })
     }
     return {

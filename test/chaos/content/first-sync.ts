@@ -5,6 +5,7 @@
 import { CID } from 'multiformats/cid'
 import { every } from '../../../src/base/component.ts'
 import { RpcError } from '../../../src/base/errors.ts'
+import type { Freshness } from '../../../src/cluster/freshness/freshness.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { readName } from '../../../src/content/versions/reader.ts'
 import { laterExpiry } from '../../../src/model/pin/kept-options.ts'
@@ -30,6 +31,8 @@ const hour = 3_600_000
 const roles = ['new', 'tab', 'resynced', 'returning', 'returning tab'] as const
 /** The earlier release cannot look up pins. Go cannot send blocks in bulk either. */
 const sources = ['current', 'earlier', 'go'] as const
+
+const isAlone = (freshness: Freshness): boolean => !freshness.knowsHeads && !freshness.isSyncing
 
 class FirstSync {
   readonly cluster: SimCluster<EmbeddedIpfs>
@@ -197,11 +200,11 @@ class FirstSync {
   async #change (peer: ClusterPeer, file: SimFile, action: 'add' | 'remove'): Promise<void> {
     const { freshness } = peer.context
     const { isTab } = this.#joiner.ipfs
-    if (this.#changed.has(file) || (freshness.contact === 'alone' && !(isTab && action === 'add'))) return
+    if (this.#changed.has(file) || (isAlone(freshness) && !(isTab && action === 'add'))) return
     // A server without a connection writes on its saved state, as a lone server must. So does a removal in a tab.
     let wasAlone = false
-    const unlisten = freshness.onChange(() => wasAlone ||= freshness.contact === 'alone')
-    const hasStalled = (): boolean => freshness.isReplaying && !freshness.isSyncing
+    const unlisten = freshness.onChange(() => wasAlone ||= isAlone(freshness))
+    const hasStalled = (): boolean => freshness.decide('add') === 'ask'
     this.#changed.set(file, 'unknown')
     if (action === 'remove') await peer.unpin(file.root).finally(unlisten)
     else {
@@ -218,8 +221,8 @@ class FirstSync {
   /** A connected peer gives the cluster's answer. If its source cannot look pins up, it may give its last state. */
   async #read (peer: ClusterPeer, file: SimFile): Promise<void> {
     const { freshness } = peer.context
-    let isConnected = freshness.contact === 'asking' || freshness.contact === 'heard'
-    const unlisten = freshness.onChange(() => isConnected &&= freshness.contact !== 'alone')
+    let isConnected = freshness.is('asking') || freshness.knowsHeads
+    const unlisten = freshness.onChange(() => isConnected &&= !isAlone(freshness))
     const names = peer.names ?? ownChanges(peer)
     const pin = await peer.pinGet(file.root).catch(() => undefined)
     const version = (await names.get(site).finally(unlisten))?.current.cid

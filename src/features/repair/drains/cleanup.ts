@@ -36,7 +36,7 @@ export class DrainCleanup {
       if (record.state === 'gone' && lastSeen > record.learnedAt) await this.#rejoined(record)
       else if (state === 'silent') await membership.forget(record.peer, options)
     }
-    if (!this.#components.freshness.isSynchronized) return
+    if (!this.#components.freshness.permits('report')) return
     for (const record of this.#records.all()) {
       if (record.state !== 'ended') await this.#check(record, options)
     }

@@ -180,7 +180,7 @@ export class Drains implements Startable {
       draining,
       // Missing parts of the pinset may name the peer.
       complete: draining && allocated + blocked + unhashed === 0 && !isBehind
-        && this.#components.freshness.isSynchronized,
+        && this.#components.freshness.permits('report'),
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,

@@ -11,13 +11,17 @@ import { onlinePeers, profileOf } from '../../../cluster/members/peer-profile.ts
 import { maxGaps } from '../../../network/rpc/method-schemas.ts'
 import { timedCall } from '../../../network/rpc/timed-call.ts'
 
-interface Components extends Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> {
+interface Components
+  extends Pick<PeerContext, 'self' | 'consensus' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'>
+{
   readonly store?: Store | undefined
 }
 
 const prefix = '/given-up/'
 /** The number of servers that are asked in one round. */
 const maxAsked = 4
+/** The time in ms after which a server continues its work without a missing change. */
+const gapTime = 60_000
 
 export class HistoryGaps {
   readonly #components: Components
@@ -31,6 +35,7 @@ export class HistoryGaps {
   constructor (components: Components, timing: Timing) {
     this.#components = components
     this.#timing = timing
+    components.freshness.watchGaps(() => this.#missingFor(Math.min(gapTime, timing.grace)).length > 0)
   }
 
   /** The number of changes that have been missing for at least the grace period. */

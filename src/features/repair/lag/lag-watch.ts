@@ -134,7 +134,7 @@ export class LagWatch implements Startable {
   #setLag (lag: Lag | undefined, failure: Error | undefined): void {
     const { freshness, log, onLagChange } = this.#components
     const before = freshness.lag
-    freshness.lag = lag
+    freshness.reportLag(lag)
     if (lag?.state === before?.state && lag?.cause === before?.cause) return
     if (lag?.state === 'behind') {
       const cause = failure === undefined ? 'they do not arrive' : errorText(failure)

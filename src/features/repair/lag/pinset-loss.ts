@@ -37,13 +37,13 @@ export class PinsetLoss implements Startable {
   }
 
   get isActive (): boolean {
-    return this.#components.freshness.hasLostChanges
+    return this.#components.freshness.is('lost')
   }
 
   async start (): Promise<void> {
     const { store, consensus, freshness } = this.#components
     // The marker does not apply to Raft, which keeps its pinset in another database.
-    freshness.hasLostChanges = consensus.name !== 'raft' && await store?.has(key) === true
+    freshness.reportLoss(consensus.name !== 'raft' && await store?.has(key) === true)
   }
 
   async stop (): Promise<void> {
@@ -63,7 +63,7 @@ export class PinsetLoss implements Startable {
   async end (): Promise<boolean> {
     if (!this.isActive) return false
     await this.#components.store?.batch([{ type: 'del', key }], { sync: true })
-    this.#components.freshness.hasLostChanges = false
+    this.#components.freshness.reportLoss(false)
     return true
   }
 

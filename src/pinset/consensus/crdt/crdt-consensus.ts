@@ -22,7 +22,7 @@ import type { AnnouncementRelay, RelayHost } from '../../crdt-map/relay/relay.ts
 import type { DagSyncOptions } from '../../crdt-map/sync/dag-sync.ts'
 import type { BatchingOptions } from '../../crdt-map/writer.ts'
 import { topicOf } from '../../crdt/topic.ts'
-import { HeldPinset, partialPinsetError } from '../../reader/held-pinset.ts'
+import { HeldPinset, partialPinsetReason } from '../../reader/held-pinset.ts'
 import { pinView } from '../../reader/pin-view.ts'
 import type { Records } from '../../records/records.ts'
 import type {
@@ -304,7 +304,9 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const check = (): void => {
       if (this.replay.state === 'idle' || (this.replay.state === 'stalled' && !this.replay.pinset.isHolding)) resolve()
-      else if (this.replay.state === 'stalled') reject(partialPinsetError('removed'))
+      else if (this.replay.state === 'stalled') {
+        reject(new PinRefusedError(`nothing was removed, because ${partialPinsetReason}`, { errorCode: 'conflict' }))
+      }
     }
     const unlisten = this.#map.onProgress(check)
     check()

@@ -13,7 +13,7 @@ const peerWith = (
     self: testPeer(1),
     options: { peername: 'alpha' },
     connector: { repoGc },
-    freshness: { caughtUp: async () => {} }
+    freshness: { require: async () => {} }
   }) as unknown as Parameters<
     typeof repoGcHere
   >[0]

@@ -30,7 +30,7 @@ it('a tab is not synchronized until it has merged its offline adds', async () =>
     return await forWrite(...args)
   })
   cluster.network.heal()
-  await cluster.until(() => expect([freshness.contact, freshness.isSyncing]).toEqual(['heard', false]), 60_000)
+  await cluster.until(() => expect([freshness.knowsHeads, freshness.isSyncing]).toEqual([true, false]), 60_000)
   const lacking = tab.peer.lacking()
   response.resolve()
   expect(lacking).toEqual(['sync'])

@@ -3,16 +3,16 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { toArray } from '../base/async/to-array.ts'
-import type { AbortOptions, Clock } from '../base/component.ts'
-import { CodedError, errorCodeOf } from '../base/error-codes.ts'
-import { decodePin, encodePin } from '../model/pin/pin-proto.ts'
-import type { Pin } from '../model/pin/pin.ts'
-import { maxNamedPins } from '../network/rpc/method-schemas.ts'
-import type { RpcClient, RpcHandlers } from '../network/rpc/rpc.ts'
-import { timedCall } from '../network/rpc/timed-call.ts'
-import type { Consensus } from '../pinset/consensus/consensus.ts'
-import type { Freshness } from './freshness.ts'
+import { toArray } from '../../base/async/to-array.ts'
+import type { AbortOptions, Clock } from '../../base/component.ts'
+import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
+import { decodePin, encodePin } from '../../model/pin/pin-proto.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { maxNamedPins } from '../../network/rpc/method-schemas.ts'
+import type { RpcClient, RpcHandlers } from '../../network/rpc/rpc.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { Consensus } from '../../pinset/consensus/consensus.ts'
+import type { Freshness, GuardOptions } from './freshness.ts'
 
 /** The number of servers that are asked at once. The first result counts. */
 const maxAsked = 3
@@ -42,19 +42,18 @@ export class PinLookup {
   /** The RPC methods through which other peers look up pins. */
   get handlers (): RpcHandlers {
     const { freshness, consensus: { log: { pinset } } } = this.#components
-    const requireCurrent = async (options: AbortOptions): Promise<void> => {
-      await freshness.caughtUp(options)
-      if (!freshness.isOutdated) return
+    const requireCurrent = async (options: GuardOptions): Promise<void> => {
+      if (await freshness.objection('vouch', options) === undefined) return
       throw new CodedError('this machine lacks changes of the pinset', { errorCode: 'conflict' })
     }
     return {
       'Pinset.Get': async (cid, call) => {
-        await requireCurrent(call)
+        await requireCurrent({ signal: call.signal, target: { cid } })
         const pin = await pinset.get(cid, call)
         return pin === undefined ? [] : [encodePin(pin)]
       },
       'Pinset.Named': async (name, { signal }) => {
-        await requireCurrent({ signal })
+        await requireCurrent({ signal, target: { pinName: name } })
         return (await toArray(pinset.pins({ name, limit: maxNamedPins, signal }))).map((pin) => encodePin(pin))
       }
     }
@@ -62,8 +61,7 @@ export class PinLookup {
 
   /** True if a read must not use the local pinset alone. Without a connection, reads give the saved state at once. */
   get isNeeded (): boolean {
-    const { freshness } = this.#components
-    return freshness.contact === 'asking' || (freshness.contact === 'heard' && freshness.isReplaying)
+    return this.#components.freshness.decide('read') !== 'yes'
   }
 
   /** Returns the pin of a CID for a read. If no server can look it up, a saved pin is returned without waiting. */
@@ -72,7 +70,7 @@ export class PinLookup {
     if (!this.isNeeded || this.#isCurrent(cid)) return await pinset.get(cid, options)
     const found = await this.#askFor(cid, options)
     if (found !== undefined) return found[0]
-    if (!await pinset.has(cid, options)) await freshness.caughtUp(options)
+    if (!await pinset.has(cid, options)) await freshness.require('read', options)
     return await pinset.get(cid, options)
   }
 
@@ -85,24 +83,27 @@ export class PinLookup {
       options
     )
     if (found !== undefined && found.length < maxNamedPins) return found
-    if ((await toArray(pinset.pins({ ...options, name, limit: 1 }))).length === 0) await freshness.caughtUp(options)
+    if ((await toArray(pinset.pins({ ...options, name, limit: 1 }))).length === 0) {
+      await freshness.require('read', options)
+    }
     return undefined
   }
 
   /** Returns the pin that a write would replace. When this resolves, such a write wins over that pin. */
   async forWrite (cid: CID, options: AbortOptions): Promise<FoundPin> {
     const { freshness, consensus: { log: { pinset }, replay } } = this.#components
-    const hasContact = (): boolean => freshness.contact === 'heard'
-    await freshness.caughtUp(options, () => freshness.contact !== 'dialing')
+    const waitUntil = async (isEnough: () => boolean): Promise<unknown> =>
+      await freshness.objection('add', { signal: options.signal, isEnough })
+    await waitUntil(() => !freshness.is('starting'))
     const found = this.isNeeded && !this.#isCurrent(cid) ? await this.#askFor(cid, options) : undefined
     if (found !== undefined) {
-      if (found.length > 0) await freshness.caughtUp(options, () => hasContact() && replay?.hasHeads !== false)
-      return { pin: found[0], isCurrent: found.length === 0 || hasContact() }
+      if (found.length > 0) await waitUntil(() => freshness.knowsHeads && replay?.hasHeads !== false)
+      return { pin: found[0], isCurrent: found.length === 0 || freshness.knowsHeads }
     }
-    await freshness.caughtUp(options, () => this.#isCurrent(cid))
+    await waitUntil(() => this.#isCurrent(cid))
     return {
       pin: await pinset.get(cid, options),
-      isCurrent: hasContact() && (!freshness.isReplaying || this.#isCurrent(cid))
+      isCurrent: freshness.knowsHeads && (freshness.permits('add') || this.#isCurrent(cid))
     }
   }
 
@@ -131,7 +132,8 @@ export class PinLookup {
     options: AbortOptions
   ): Promise<readonly Pin[] | undefined> {
     const { freshness } = this.#components
-    await freshness.caughtUp(options, () => freshness.servers.length > 0 || freshness.contact !== 'asking')
+    const isEnough = (): boolean => freshness.servers.length > 0 || !freshness.is('asking')
+    await freshness.objection('read', { signal: options.signal, isEnough })
     if (!this.isNeeded) return undefined
     const results = freshness.servers.slice(0, maxAsked)
       .map(async (peer) => (await request(peer)).map((value) => decodePin(value)))

@@ -1,0 +1,29 @@
+/** Explains why a peer whose pinset is not current refuses an operation. */
+import { PinRefusedError } from '../../base/errors.ts'
+import { giveUpAdvice, partialPinsetReason } from '../../pinset/reader/held-pinset.ts'
+import type { PinsetState } from './policy.ts'
+
+const receiving = 'this machine is still receiving the pinset. Follow it with "pinswarm health sync"'
+
+const reasons: Readonly<Record<Exclude<PinsetState, 'current'>, string>> = {
+  receiving: `${receiving}. ${giveUpAdvice}`,
+  starting: receiving,
+  asking: receiving,
+  listWait: receiving,
+  catchingUp: receiving,
+  stalled: partialPinsetReason,
+  behind: `${receiving}. If it makes no progress, "pinswarm status" shows the cause`,
+  gap: `changes of the pinset are missing. Start the machine that made them. ${giveUpAdvice}`,
+  heldGap: partialPinsetReason,
+  cutOff: 'this machine is in contact with no other server, so it may lack changes such as an unshare. Connect it to '
+    + 'one. If the others are gone for good, remove them with "pinswarm peers rm"',
+  lost: 'this machine has lost changes of the pinset. Connect it to a server that has them, or continue without them '
+    + 'with "pinswarm health sync --give-up"'
+}
+
+/** Returns the cause and the remedy, starting in lower case. @internal */
+export const reasonOf = (state: PinsetState): string => state === 'current' ? '' : reasons[state]
+
+/** @internal */
+export const refusal = (reason: string): Error =>
+  new PinRefusedError(`nothing was changed, because ${reason}`, { errorCode: 'conflict' })
