@@ -22,14 +22,27 @@ export class SharingRefusedError extends Error {
   override name = 'SharingRefusedError'
 }
 
+interface UnshareOptions extends AbortOptions {
+  /** Receives the names of the servers that have not confirmed the unshare. */
+  readonly onUnconfirmed?: ((servers: readonly string[]) => void) | undefined
+}
+
 /**
  * Sets the metadata key that marks a pin as shared, or removes it if `value` is null. Returns true if the pin changed.
  */
-async function mark (client: JsonClient, cid: string, value: string | null, options: AbortOptions): Promise<boolean> {
+async function mark (
+  client: JsonClient,
+  cid: string,
+  value: string | null,
+  { onUnconfirmed, ...options }: UnshareOptions
+): Promise<boolean> {
   let isChanged = false
-  for await (const { outcome, error } of client.pinSet([cid], { metadata: { [shareKey]: value } }, options)) {
+  for await (
+    const { outcome, error, unconfirmed } of client.pinSet([cid], { metadata: { [shareKey]: value } }, options)
+  ) {
     if (outcome === 'failed') throw new SharingRefusedError(asText(error, 'error'))
     isChanged = outcome === 'changed'
+    if (Array.isArray(unconfirmed)) onUnconfirmed?.(unconfirmed.map(String))
   }
   return isChanged
 }
@@ -62,10 +75,11 @@ export async function makePublic (client: JsonClient, pin: Shareable, options: A
 }
 
 /** Stops sharing a pin or a name. Returns false if it was not shared. */
-export async function makePrivate (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<boolean> {
+export async function makePrivate (client: JsonClient, pin: Shareable, options: UnshareOptions = {}): Promise<boolean> {
   const name = publishedName(pin)
   if (name === undefined) return await mark(client, pin.cid, null, options)
   const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
+  options.onUnconfirmed?.(versions[0]?.unconfirmed ?? [])
   // If the pin is still marked as shared, remove the mark directly. `unshare` does not remove it if the pin has no
   // valid version record, or if the peer runs a release that does not support names.
   const { metadata } = await client.allocation(pin.cid, options).catch(absent) ?? {}

@@ -193,3 +193,12 @@ export const creatorText = ({ creator }: Pick<LinkInfo, 'creator'>): string =>
   creator === undefined
     ? 'unknown'
     : `${creator.token === undefined ? '' : `${creator.token} on `}${creator.name || creator.id}`
+
+export const unshareNotes = (unconfirmed: readonly string[]): readonly string[] =>
+  unconfirmed.length === 0
+    ? []
+    : [
+      `The unshare has not reached ${
+        machines(unconfirmed)
+      } yet. Until it does, a gateway there may still serve the content.`
+    ]

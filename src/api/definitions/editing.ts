@@ -80,7 +80,8 @@ export const editingApi = define({
       cid,
       outcome: choice(editOutcomes).about('`unchanged`: the pin already had the values'),
       pin,
-      error
+      error,
+      unconfirmed: optional(listOf(text)).about('after an unshare, the servers that have not confirmed it')
     }).about({ title: 'EditResult' })
   }).about({
     summary: 'Change some options of pins, and keep the others',

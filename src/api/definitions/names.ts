@@ -1,7 +1,7 @@
 /** Routes that list, publish and remove names, which are stable addresses for content that changes. */
 import { asText } from '../../base/encoding/go/json.ts'
 import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
-import { versionJson } from '../../content/versions/version-json.ts'
+import { unsharedVersionJson, versionJson } from '../../content/versions/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
 export { versionJson }
@@ -81,9 +81,9 @@ export const namesApi = define({
     returns: 'the removed versions',
     failures: { 400: 'invalid name', 404: 'the name or the version does not exist' }
   }),
-  nameUnshare: route('DELETE', '/names/:name/share', ['pin'], { response: listOf(versionJson) }).about({
+  nameUnshare: route('DELETE', '/names/:name/share', ['pin'], { response: listOf(unsharedVersionJson) }).about({
     summary: 'Stop sharing a name',
     returns: 'the versions that had the share mark',
-    failures: { 400: 'invalid name', 404: 'the name does not exist' }
+    failures: { 400: 'invalid name', 404: 'the name does not exist', 409: 'no other server has confirmed it' }
   })
 })

@@ -138,7 +138,7 @@ export const replicationApi = define({
   }),
   giveUpMissing: route('DELETE', '/sync/missing', ['admin'], {
     response: object({
-      changes: integer.about('number of missing changes that were given up'),
+      changes: integer.about('a lower bound for the number of missing changes that were given up'),
       lost: mark.about('true if the changes that the pinset had lost were given up too')
     })
       .about({ title: 'GivenUp' })

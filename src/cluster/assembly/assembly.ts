@@ -269,8 +269,11 @@ function createContext (
   const connector = peerConnector(tracing?.connector(components.connector) ?? components.connector)
   const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
   const create = (given: PinsetHooks): Consensus => components.consensus({ monitor: allMetrics, hooks: given })
-  const deferred = options.lightPeer && store && new DeferredAdds(store, log, hooks, create)
-  const consensus = deferred?.consensus ?? create(hooks)
+  const isTab = options.lightPeer !== undefined
+  const overlay = store && new DeferredAdds(store, log, hooks, create)
+  // With Raft, a server that is cut off accepts no changes at all.
+  const deferred = overlay !== undefined && (isTab || isCrdt(overlay.shared)) ? overlay : undefined
+  const consensus = deferred?.consensus ?? overlay?.shared ?? create(hooks)
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
   const scale = new ClusterScale({
     self,
@@ -287,7 +290,7 @@ function createContext (
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
   const freshness = new Freshness(consensus, clock)
-  const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock })
+  const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock, isTab })
   const metrics = new MetricsPublisher({
     self,
     options,

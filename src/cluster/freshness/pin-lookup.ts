@@ -6,6 +6,7 @@ import type { CID } from 'multiformats/cid'
 import { toArray } from '../../base/async/to-array.ts'
 import type { AbortOptions, Clock } from '../../base/component.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
+import { RpcError } from '../../base/errors.ts'
 import { decodePin, encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { maxNamedPins } from '../../network/rpc/method-schemas.ts'
@@ -22,6 +23,7 @@ interface Components {
   readonly consensus: Pick<Consensus, 'log' | 'replay'>
   readonly rpc: RpcClient
   readonly clock: Clock
+  readonly isTab: boolean
 }
 
 /** @internal */
@@ -47,6 +49,7 @@ export class PinLookup {
       throw new CodedError('this machine lacks changes of the pinset', { errorCode: 'conflict' })
     }
     return {
+      'Pinset.MayExpose': async (_, call) => await this.objectionToExposure(call) === undefined,
       'Pinset.Get': async (cid, call) => {
         await requireCurrent({ signal: call.signal, target: { cid } })
         const pin = await pinset.get(cid, call)
@@ -105,6 +108,27 @@ export class PinLookup {
       pin: await pinset.get(cid, options),
       isCurrent: freshness.knowsHeads && (freshness.permits('add') || this.#isCurrent(cid))
     }
+  }
+
+  /**
+   * Returns the reason why a write may not keep a share mark now, or undefined if it may. It does not wait for a sync. A
+   * tab also asks its servers, because it is only as current as they are.
+   */
+  async objectionToExposure ({ signal }: AbortOptions): Promise<string | undefined> {
+    const { freshness, isTab } = this.#components
+    const objection = await freshness.objection('expose', { signal, isEnough: () => freshness.isSyncing })
+    if (objection !== undefined || !isTab || freshness.servers.length === 0) return objection
+    const replies = await Promise.all(
+      freshness.servers.slice(0, maxAsked).map(async (peer) =>
+        await timedCall(this.#components, peer, 'Pinset.MayExpose', {}, { signal })
+          // Go peers and earlier releases cannot tell.
+          .catch((error: unknown) => error instanceof RpcError && error.kind !== 'client')
+      )
+    )
+    signal?.throwIfAborted()
+    return replies.includes(true)
+      ? undefined
+      : 'the server of this tab may lack changes such as an unshare. Run "pinswarm status" there'
   }
 
   /** Returns true if the local pinset has the present value of a CID, although the sync has not ended. */

@@ -71,24 +71,24 @@ export const decisions = ['yes', 'unheld', 'ask', 'soon', 'no', 'wait'] as const
 export type Decision = typeof decisions[number]
 
 type Cells<Columns> = { readonly [Index in keyof Columns]: Decision }
-const [yes, , ask, soon, no, wait] = decisions
+const [yes, unheld, ask, soon, no, wait] = decisions
 
 /** One decision for each entry of `purposes`. A missing cell is a compile error. @internal */
 // dprint-ignore
 export const policy = {
   //           read  add   publish revise rewrite expose withdraw remove collect release orphans repair shared vouch   report
   current:    [yes,  yes,  yes,    yes,   yes,    yes,   yes,     yes,   yes,    yes,    yes,    yes,   yes,   yes,    yes],
-  receiving:  [yes,  yes,  soon,   soon,  yes,    yes,   yes,     yes,   yes,    yes,    no,     no,    no,    yes,    no],
+  receiving:  [yes,  yes,  soon,   soon,  yes,    soon,  yes,     yes,   yes,    yes,    soon,   no,    no,    yes,    no],
   starting:   [yes,  wait, wait,   wait,  wait,   wait,  wait,    wait,  wait,   wait,   no,     no,    no,    wait,   no],
   asking:     [wait, wait, wait,   wait,  wait,   wait,  wait,    wait,  wait,   wait,   no,     no,    no,    wait,   no],
-  listWait:   [yes,  yes,  yes,    yes,   yes,    yes,   yes,     yes,   yes,    yes,    no,     yes,   yes,   yes,    yes],
-  catchingUp: [wait, wait, wait,   wait,  wait,   wait,  wait,    wait,  wait,   wait,   no,     no,    no,    wait,   no],
-  stalled:    [ask,  ask,  soon,   soon,  no,     no,    no,      no,    yes,    no,     no,     no,    no,    no,     no],
-  behind:     [yes,  yes,  soon,   soon,  yes,    yes,   yes,     yes,   yes,    no,     no,     no,    no,    no,     no],
-  gap:        [yes,  yes,  soon,   soon,  yes,    yes,   yes,     yes,   yes,    yes,    no,     yes,   yes,   yes,    no],
-  heldGap:    [ask,  ask,  soon,   soon,  no,     no,    no,      no,    yes,    no,     no,     no,    no,    no,     no],
-  cutOff:     [yes,  yes,  yes,    yes,   yes,    yes,   yes,     yes,   yes,    yes,    no,     yes,   yes,   yes,    yes],
-  lost:       [yes,  yes,  yes,    no,    yes,    yes,   yes,     yes,   yes,    no,     yes,    yes,   yes,   no,     yes]
+  listWait:   [yes,  yes,  wait,   wait,  yes,    wait,  yes,     yes,   yes,    wait,   no,     no,    no,    wait,   no],
+  catchingUp: [wait, wait, wait,   wait,  wait,   wait,  yes,     wait,  wait,   wait,   no,     no,    no,    wait,   no],
+  stalled:    [ask,  ask,  soon,   soon,  no,     no,    yes,     no,    yes,    no,     no,     no,    no,    no,     no],
+  behind:     [yes,  yes,  soon,   soon,  yes,    no,    yes,     yes,   yes,    no,     no,     no,    no,    no,     no],
+  gap:        [yes,  yes,  yes,    no,    yes,    no,    yes,     yes,   yes,    yes,    no,     yes,   yes,   yes,    no],
+  heldGap:    [ask,  ask,  unheld, no,    unheld, no,    yes,     no,    yes,    no,     no,     yes,   yes,   unheld, no],
+  cutOff:     [yes,  yes,  yes,    yes,   yes,    no,    yes,     yes,   yes,    yes,    no,     yes,   no,    yes,    yes],
+  lost:       [yes,  yes,  yes,    no,    yes,    no,    yes,     yes,   yes,    no,     yes,    yes,   no,    no,     yes]
 } as const satisfies Record<string, Cells<typeof purposes>>
 
 /** @internal */

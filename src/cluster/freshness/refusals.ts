@@ -13,7 +13,7 @@ const reasons: Readonly<Record<Exclude<PinsetState, 'current'>, string>> = {
   catchingUp: receiving,
   stalled: partialPinsetReason,
   behind: `${receiving}. If it makes no progress, "pinswarm status" shows the cause`,
-  gap: `changes of the pinset are missing. Start the machine that made them. ${giveUpAdvice}`,
+  gap: `changes of the pinset are missing, and no connected machine has them. ${giveUpAdvice}`,
   heldGap: partialPinsetReason,
   cutOff: 'this machine is in contact with no other server, so it may lack changes such as an unshare. Connect it to '
     + 'one. If the others are gone for good, remove them with "pinswarm peers rm"',

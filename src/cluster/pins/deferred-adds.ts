@@ -1,6 +1,7 @@
 /**
- * Keeps the adds of a tab that cannot look up their CIDs. They are durable and listed, but stay outside the shared
- * history, where they could replace a pin that the tab does not know.
+ * Keeps the adds that must wait until the pinset is current: those of a tab that cannot look up their CIDs, and those of
+ * any peer that would keep a saved share mark. They are durable and listed, but stay outside the shared history, where
+ * they could replace a pin that the peer does not know, or undo an unshare.
  *
  * /deferred-adds<key>  msgpack: the requested pin, the listed pin, and whether an existing name is kept
  */
@@ -12,7 +13,9 @@ import { prefixRange, type Store } from '../../base/store/store.ts'
 import { cidKey } from '../../model/pin/keys.ts'
 import { decodePin, encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
+import { isShared, unshared } from '../../model/pin/sharing.ts'
 import type { Consensus, PinsetHooks } from '../../pinset/consensus/consensus.ts'
+import { ifUnchanged } from '../../pinset/consensus/crdt/reconciliation.ts'
 import { OverlaidPinset } from '../../pinset/reader/overlaid-pinset.ts'
 
 export interface DeferredAdd {
@@ -49,27 +52,41 @@ export class DeferredAdds {
     this.#store = store
     this.#hooks = hooks
     const shared = this.shared = create({
-      pinned: (pin) => this.has(pin.cid) ? undefined : hooks.pinned(pin),
-      unpinned: (cid, removed) => this.has(cid) ? undefined : hooks.unpinned(cid, removed)
+      pinned: (pin) => this.has(pin.cid) ? this.#follow(pin.cid, pin) : hooks.pinned(pin),
+      unpinned: (cid, removed) => this.has(cid) ? this.#follow(cid, undefined) : hooks.unpinned(cid, removed)
     })
     this.#pinset = new OverlaidPinset(shared.log.pinset)
     this.consensus = replacing(shared, {
       start: async () => {
         await this.#load(log)
         await shared.start()
+        for (const { requested: { cid } } of this.all()) this.#follow(cid, await shared.log.pinset.get(cid))
       },
-      log: replacing(shared.log, {
+      log: {
         pinset: this.#pinset,
+        reconciliation: shared.log.reconciliation,
+        settled: async (cid) => await shared.log.settled(cid),
+        ...shared.log.confirm && { confirm: shared.log.confirm.bind(shared.log) },
+        ...shared.log.writable && { writable: shared.log.writable.bind(shared.log) },
         put: async (pin, options) => {
-          await shared.log.put(pin, options)
-          await this.drop(pin.cid)
+          if (!this.has(pin.cid)) return await shared.log.put(pin, options)
+          if (options?.unlessExists === true) return
+          // A condition that the listed pin does not meet refers to the shared pin, so the add stays deferred.
+          const { unlessChanged, signal } = options ?? {}
+          const isReplacing = unlessChanged === undefined || ifUnchanged(unlessChanged)(this.#listed(pin.cid))
+          await shared.log.put(pin, isReplacing ? { signal } : options)
+          if (isReplacing) await this.drop(pin.cid)
         },
         delete: async (cid, options) => {
           if (!this.has(cid) || await shared.log.pinset.has(cid, options)) await shared.log.delete(cid, options)
           await this.drop(cid)
         }
-      })
+      }
     })
+  }
+
+  get isEmpty (): boolean {
+    return this.#adds.size === 0
   }
 
   has (cid: CID): boolean {
@@ -78,6 +95,12 @@ export class DeferredAdds {
 
   get (cid: CID): DeferredAdd | undefined {
     return this.#adds.get(cidKey(cid))
+  }
+
+  /** Returns true if the listed pin has inherited a share mark from the saved one. */
+  inheritsMark (cid: CID): boolean {
+    const [add, listed] = [this.get(cid), this.#listed(cid)]
+    return add !== undefined && listed !== undefined && isShared(listed) && !isShared(add.requested)
   }
 
   /** Returns the deferred adds in the order in which they can be committed. */
@@ -107,6 +130,19 @@ export class DeferredAdds {
     const pin = await this.#pinset.get(cid)
     if (pin === undefined) this.#hooks.unpinned(cid, listed)
     else this.#hooks.pinned(pin)
+  }
+
+  #listed (cid: CID): Pin | undefined {
+    return this.#pinset.entryOf(cidKey(cid))
+  }
+
+  /** Removes an inherited share mark from the listed pin, unless the shared pin still has it. */
+  #follow (cid: CID, shared: Pin | undefined): void {
+    const listed = this.#listed(cid)
+    if (listed === undefined || !this.inheritsMark(cid) || (shared !== undefined && isShared(shared))) return
+    const pin = { ...listed, metadata: unshared(listed.metadata) }
+    this.#pinset.entries.set(cidKey(cid), encodePin(pin))
+    this.#hooks.pinned(pin)
   }
 
   async #load (log: Logger): Promise<void> {

@@ -1,13 +1,13 @@
-/** Commits the deferred adds of a tab as soon as it can look up their CIDs. */
+/** Commits the deferred adds as soon as the pinset is current enough. */
 import { TaskGroup } from '../../base/async/task-group.ts'
 import { Wakeable } from '../../base/async/wakeable-sleep.ts'
 import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
 import type { PeerContext } from '../components.ts'
-import type { DeferredAdds } from './deferred-adds.ts'
+import type { DeferredAdd, DeferredAdds } from './deferred-adds.ts'
 import type { PinPipeline } from './pin-pipeline.ts'
 
-interface Components extends Pick<PeerContext, 'freshness' | 'clock' | 'log'> {
+interface Components extends Pick<PeerContext, 'options' | 'freshness' | 'lookup' | 'clock' | 'log'> {
   readonly deferred: DeferredAdds
   readonly pipeline: Pick<PinPipeline, 'submit'>
   readonly acceptance: { readonly require: (options: AbortOptions) => Promise<void> }
@@ -16,11 +16,19 @@ interface Components extends Pick<PeerContext, 'freshness' | 'clock' | 'log'> {
 /** The time in ms after which the adds that could not be committed are tried again. */
 const retryDelay = 10_000
 
-async function commitAll ({ freshness, deferred, pipeline, acceptance, log }: Components, abort: AbortOptions) {
+/** Returns false if an add would certainly be deferred again. */
+const isDue = ({ options, freshness, deferred }: Components, { requested }: DeferredAdd): boolean =>
+  (options.lightPeer === undefined || freshness.knowsHeads)
+  && !(deferred.inheritsMark(requested.cid) && ['no', 'wait'].includes(freshness.decide('expose')))
+
+async function commitAll (components: Components, abort: AbortOptions): Promise<void> {
+  const { lookup, deferred, pipeline, acceptance, log } = components
   for (const { requested: { cid } } of deferred.all()) {
     // Read the add again, because it may have been removed or repeated meanwhile.
     const add = deferred.get(cid)
-    if (add === undefined || !freshness.knowsHeads) continue
+    if (add === undefined || !isDue(components, add)) continue
+    // An attempt has the holders hash their copies, so first check that it can succeed.
+    if (deferred.inheritsMark(cid) && await lookup.objectionToExposure(abort) !== undefined) continue
     try {
       await acceptance.require(abort)
       await pipeline.submit(add.requested, { ...abort, keep: { keepName: add.keepName } })
@@ -37,16 +45,17 @@ export function deferredCommits (components: Components): Startable {
   const { freshness, deferred, clock } = components
   const tasks = new TaskGroup(components)
   const sleeper = new Wakeable(clock)
-  const stateOf = (): string => [freshness.knowsHeads, freshness.decide('add'), freshness.servers.length].join()
+  const stateOf = (): string =>
+    [freshness.knowsHeads, freshness.decide('add'), freshness.is('cutOff'), freshness.servers.length].join()
   let unlisten: (() => void) | undefined
   return {
     start: async () => {
       let tried = ''
-      unlisten = freshness.onChange(() => stateOf() !== tried && sleeper.wake())
+      unlisten = freshness.onChange(() => !deferred.isEmpty && stateOf() !== tried && sleeper.wake())
       tasks.spawn('committing offline adds', async (abort) => {
         while (!abort.signal.aborted) {
           tried = stateOf()
-          if (freshness.knowsHeads && deferred.all().length > 0) {
+          if (deferred.all().some((add) => isDue(components, add))) {
             await freshness.whileMerging(async () => await commitAll(components, abort))
           }
           if (stateOf() === tried) await sleeper.sleep(retryDelay, abort.signal)

@@ -20,10 +20,12 @@ import { withoutExternalEntry } from '../../model/pin/external.ts'
 import { fit, type FitOf } from '../../model/pin/fit.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import { isEverywhere, pinWith } from '../../model/pin/pin.ts'
-import { unshared } from '../../model/pin/sharing.ts'
+import { isShared, unshared } from '../../model/pin/sharing.ts'
 import type { ChangeOptions } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
+import type { FoundPin } from '../freshness/pin-lookup.ts'
 import type { Purpose } from '../freshness/policy.ts'
+import { refusal } from '../freshness/refusals.ts'
 import type { Members } from '../members/members.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
@@ -45,7 +47,7 @@ interface Components
   readonly replicas: RepeatedAddComponents['replicas']
   readonly members: Pick<Members, 'knownReachability' | 'contact'>
   readonly metricsWait: Pick<MetricsWait, 'until' | 'hasCandidates'>
-  /** Keeps the adds that cannot look up their CID. Only a tab has it. */
+  /** Keeps the adds that must wait until the pinset is current. */
   readonly deferred: DeferredAdds | undefined
   /**
    * Returns the ledger that tracks the peers' free space. Without one, as in a browser tab, allocation ignores the size
@@ -95,7 +97,7 @@ export class PinPipeline {
     { delivery, onCommitted, keep: givenKeep, isPublished, checkReplaced, ...abort }: AddedPinOptions = {}
   ): Promise<Pin> {
     this.#refuseFollower()
-    const { lookup, deferred, clock } = this.#components
+    const { deferred, clock } = this.#components
     const earlier = givenKeep && deferred?.get(given.cid)
     const requested = earlier && givenKeep ? mergedPin(given, earlier.requested, givenKeep) : given
     const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
@@ -105,8 +107,7 @@ export class PinPipeline {
     const { intact = [], wasLost = false } = keep === undefined
       ? {}
       : await this.#repeated.copies(requested, delivery, abort)
-    const { pin: existing, isCurrent } = await lookup.forWrite(requested.cid, abort)
-    const isDeferred = keep !== undefined && !isCurrent && deferred !== undefined
+    const { existing, isDeferred } = await this.#replaced(requested, keep !== undefined, abort)
     const isRepeated = keep !== undefined && existing !== undefined
     const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
     const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
@@ -119,13 +120,44 @@ export class PinPipeline {
       ? { ...prepared, allocations: this.#repeated.allocations(prepared, existing, intact, delivery) }
       : sharing(prepared, existing)
     const pin = isDeferred ? { ...placed, timestamp: clock.now() } : await this.#commit(placed, existing, abort)
-    if (isDeferred) await deferred.add({ requested, keepName: keep.keepName === true }, pin, abort)
+    if (isDeferred) {
+      // The restrictions of a token are not stored, so the options that they have left take the place of the request.
+      const allowed = keep?.restrict === undefined ? requested : { ...merged, metadata: unshared(merged.metadata) }
+      await deferred?.add({ requested: allowed, keepName: keep?.keepName === true }, pin, abort)
+    }
     onCommitted?.(pin, existing, wasLost)
     if (delivery !== undefined && pin.type !== 'meta-pin') {
       const delivered = union(delivery.delivered, intact)
       requireCopies(prepared, { ...delivery, delivered }, (peer) => this.#nameOf(peer))
     }
     return pin
+  }
+
+  /**
+   * Returns the pin that a request replaces, and whether the request must be deferred. A peer that is not current never
+   * writes a saved share mark again, because the pin may have been unshared meanwhile.
+   */
+  async #replaced (
+    requested: Pin,
+    keepsOptions: boolean,
+    abort: AbortOptions
+  ): Promise<{ readonly existing: Pin | undefined, readonly isDeferred: boolean }> {
+    const { lookup, deferred, options } = this.#components
+    const canDefer = keepsOptions && deferred !== undefined
+    // A request that keeps the options inherits the mark, and one that replaces them copies it. If the former has a
+    // mark of its own, that is a new decision to share.
+    const keepsMark = ({ pin }: FoundPin): boolean =>
+      pin !== undefined && isShared(pin) && keepsOptions !== isShared(requested)
+    let found = await lookup.forWrite(requested.cid, abort)
+    if (keepsMark(found)) {
+      const objection = await lookup.objectionToExposure(abort)
+      if (objection !== undefined && !canDefer) throw refusal(objection)
+      if (objection !== undefined) return { existing: found.pin, isDeferred: true }
+      // An unshare may have arrived during that check.
+      found = await lookup.forWrite(requested.cid, abort)
+      if (!keepsOptions && !keepsMark(found)) throw refusal('the file was unshared or removed in the meantime')
+    }
+    return { existing: found.pin, isDeferred: canDefer && !found.isCurrent && options.lightPeer !== undefined }
   }
 
   /** Waits for the metrics that a pin needs, unless it has its holders already. They count even if they are full. */

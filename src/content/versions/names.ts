@@ -42,6 +42,11 @@ export interface NameVersion extends VersionRecord {
   readonly shared: boolean
 }
 
+export interface UnsharedVersion extends NameVersion {
+  /** The names of the servers that have not confirmed the unshare, and may still serve the version. */
+  readonly unconfirmed?: readonly string[] | undefined
+}
+
 /** The versions that no other version replaces, which are called heads. */
 export interface NameHeads {
   readonly name: string
@@ -167,8 +172,11 @@ export interface Names {
   publish: (name: string, source: NameSource, options?: PublishOptions & PublishRestrictions) => Promise<PublishResult>
   /** Unpins the versions, oldest first, and returns them. */
   remove: (name: string, options?: RemoveNameOptions) => Promise<readonly NameVersion[]>
-  /** Removes the share mark from all versions, and returns those that had it. */
-  unshare: (name: string, options?: AbortOptions) => Promise<readonly NameVersion[]>
+  /**
+   * Removes the share mark from all versions, and returns those that had it. Rejects if other servers are known and none
+   * confirms that. The name is then private on this server, which repeats the unshare once it has reached another.
+   */
+  unshare: (name: string, options?: AbortOptions) => Promise<readonly UnsharedVersion[]>
 }
 
 /** The name does not have the heads that the request expected. */

@@ -11,9 +11,9 @@ import {
   struct,
   text
 } from '../../base/encoding/json-codec.ts'
-import type { NameVersion } from './names.ts'
+import type { NameVersion, UnsharedVersion } from './names.ts'
 
-export const versionJson: Codec<NameVersion> = struct({
+const fields = {
   cid: cid.about('identifies the version, and is the CID of its pin'),
   name: text,
   content: cid,
@@ -27,4 +27,11 @@ export const versionJson: Codec<NameVersion> = struct({
   keepFor: int64.about('in ms'),
   hidden: listOf(text),
   shared: boolean
-}).about({ title: 'NameVersion' })
+}
+
+export const versionJson: Codec<NameVersion> = struct(fields).about({ title: 'NameVersion' })
+
+export const unsharedVersionJson: Codec<UnsharedVersion> = struct({
+  ...fields,
+  unconfirmed: optional(listOf(text)).about('the servers that have not confirmed the unshare')
+}).about({ title: 'UnsharedVersion' })

@@ -20,6 +20,7 @@ import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
 import { localContent } from './stored-content.ts'
 import { unpinJournal } from './unpin-journal.ts'
+import { Withdrawals } from './withdrawals.ts'
 
 const expiryInterval = 3_600_000
 
@@ -43,7 +44,8 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const journal = unpinJournal(components)
   const pruner = new VersionPruner(peer, keepsVersion)
   const quotas = new UploadQuotas(peer)
-  const names = upload && nameService({ ...peer, upload }, quotas)
+  const withdrawals = new Withdrawals(peer)
+  const names = upload && nameService({ ...peer, upload }, quotas, withdrawals)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
 
@@ -62,9 +64,10 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
       const { scan } = timingFor(peer.options.replicationGracePeriod)
       tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
       await journal.start()
+      await withdrawals.start()
     },
     stop: async () => {
-      await Promise.all([tasks.stop(), journal.stop()])
+      await Promise.all([tasks.stop(), journal.stop(), withdrawals.stop()])
       await removals.flush()
     },
     unpinned: (pin) => {
@@ -75,6 +78,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),
+      'Pinset.Conceal': async (targets, call) => await withdrawals.conceal(targets, call),
       'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
       'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
       'IPFSConnector.SpaceWithout': async (cids, call) => await connector.spaceWithout(cids, call),
@@ -88,7 +92,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     recovery: recovery(components),
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
-    pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
+    pinSet: (pins, edit, editOptions) => setPins({ ...components, withdrawals }, pins, edit, editOptions),
     removedPins: (selection) => removedPins(components, selection),
     pinRestore: (pins, restoreOptions) => restorePins(components, pins, restoreOptions)
   }

@@ -7,6 +7,7 @@ import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { rootsByPart } from '../../cluster/pins/shard-removal.ts'
 import { hasHigherFactor, partName, partsOf } from '../../cluster/pins/shards.ts'
+import type { Unsharing } from '../../cluster/pins/unsharing.ts'
 import { guardVersion } from '../../content/versions/version-guard.ts'
 import { distinct } from '../../model/blocks/block.ts'
 import type { EditOptions, EditResult, PinEdit } from '../../model/pin/editing.ts'
@@ -16,7 +17,13 @@ import { encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { pinTypeFlag } from '../../model/pin/pin.ts'
 import type { PinSelection } from '../../model/pin/selection.ts'
+import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
+import { belongsToName } from '../../model/pin/versions.ts'
 import { HolderChoice, losesHolders } from './holders.ts'
+
+interface Components extends EditorContext {
+  readonly withdrawals: Unsharing
+}
 
 interface Change {
   readonly before: Pin
@@ -29,8 +36,12 @@ interface Plan {
   readonly changes: readonly Change[]
 }
 
+/** Returns true if the edit only removes the share mark. */
+const onlyUnshares = ({ metadata: { [shareKey]: mark, ...entries } = {}, ...options }: PinEdit): boolean =>
+  mark === null && [...Object.values(entries), ...Object.values(options)].every((value) => value === undefined)
+
 export async function* setPins (
-  components: EditorContext,
+  components: Components,
   pins: readonly CID[] | PinSelection,
   edit: PinEdit,
   options: EditOptions = {}
@@ -39,17 +50,21 @@ export async function* setPins (
   if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
     throw new PinRefusedError('the expiry is in the past', { errorCode: 'invalid_request' })
   }
-  await catchUp(components, 'rewrite', { signal })
+  await (onlyUnshares(edit) ? components.withdrawals.prepare({ signal }) : catchUp(components, 'rewrite', { signal }))
   const request = new EditRequest(components, edit, options)
   const types = pinTypeFlag('pin') | pinTypeFlag('meta-pin')
   const targets = Symbol.iterator in pins
     ? distinct(pins)
     : components.consensus.log.pinset.pins({ ...pins, types, signal })
-  yield* inChunks<CID | Pin, EditResult>(targets, async (chunk) => await request.run(chunk), options)
+  yield* inChunks<CID | Pin, EditResult>(
+    targets,
+    async (chunk) => await request.withdraw(await request.run(chunk)),
+    options
+  )
 }
 
 class EditRequest {
-  readonly #components: EditorContext
+  readonly #components: Components
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
@@ -60,7 +75,7 @@ class EditRequest {
    */
   readonly #floors = new Map<string, Pin>()
 
-  constructor (components: EditorContext, edit: PinEdit, options: EditOptions) {
+  constructor (components: Components, edit: PinEdit, options: EditOptions) {
     this.#components = components
     this.#edit = edit
     this.#options = options
@@ -117,6 +132,25 @@ class EditRequest {
     }))
   }
 
+  /** Completes the results of an edit that unshares: covers the changes that are held back, and asks the other servers. */
+  async withdraw (results: readonly EditResult[]): Promise<readonly EditResult[]> {
+    const { dryRun = false, signal } = this.#options
+    const targets = results.flatMap(({ cid, outcome }) => outcome === 'failed' ? [] : cid.toString())
+    if (this.#edit.metadata?.[shareKey] !== null || dryRun || targets.length === 0) return results
+    const { pins, unconfirmed, failure: reason } = await this.#components.withdrawals.withdraw(targets, { signal })
+    const changed = new Set(pins.map(({ cid }) => cid.toString()))
+    return results.map((result) => {
+      const { cid, outcome, pin } = result
+      if (pin === undefined) return result
+      return reason !== undefined ? failure(cid, reason) : {
+        cid,
+        outcome: changed.has(cid.toString()) ? 'changed' : outcome,
+        pin: { ...pin, metadata: unshared(pin.metadata) },
+        ...unconfirmed.length > 0 && { unconfirmed }
+      }
+    })
+  }
+
   async #findFloors (targets: ReadonlyArray<CID | Pin>): Promise<void> {
     const edited = new Set(targets.map((target) => ('cid' in target ? target.cid : target).toString()))
     for (const [part, roots] of await rootsByPart(this.#components, { signal: this.#options.signal })) {
@@ -127,12 +161,17 @@ class EditRequest {
   }
 
   async #plan (target: CID | Pin, findFloors: () => Promise<void>): Promise<Plan> {
-    const { check, signal } = this.#options
-    const { pinset } = this.#components.consensus.log
-    await this.#components.freshness.require('rewrite', { signal, target: 'cid' in target ? target : { cid: target } })
-    const root = 'cid' in target ? target : await pinset.get(target, { signal })
+    const { check, dryRun = false, signal } = this.#options
+    const { consensus: { log: { pinset }, replay }, freshness, withdrawals } = this.#components
+    const cid = 'cid' in target ? target.cid : target
+    const isLeftToWithdrawal = onlyUnshares(this.#edit) && !dryRun && !freshness.permits('expose')
+    if (!isLeftToWithdrawal) await freshness.require('rewrite', { signal, target: { cid } })
+    const root = 'cid' in target
+      ? target
+      : await pinset.get(cid, { signal }) ?? (isLeftToWithdrawal ? await replay?.pinset.stored.get(cid) : undefined)
     if (root === undefined) throw new PinNotFoundError()
     check?.(root)
+    if (isLeftToWithdrawal) return { root, changes: [] }
     const parts = await Promise.all((await partsOf(this.#components, root, { signal })).map(async (cid) => {
       const part = await pinset.get(cid, { signal })
       if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the pinset`)
@@ -141,7 +180,16 @@ class EditRequest {
     if (parts.length > 0 && this.#edit.replicationFactorMin !== undefined) await findFloors()
     // An ordinary pin can have the CID of a part. It belongs to whoever pinned it.
     const own = [...parts.filter(({ type }) => type !== 'pin'), root]
-    return { root, changes: own.flatMap((pin) => this.#changeOf(pin) ?? []) }
+    const changes = own.flatMap((pin) => this.#changeOf(pin) ?? [])
+    const mark = this.#edit.metadata?.[shareKey]
+    if (mark === undefined && isShared(root) && changes.length > 0) await freshness.require('expose', { signal })
+    if (mark !== cid.toString()) return { root, changes }
+    // A version cannot be shared by an edit, so an old mark on one is not a new decision.
+    if (belongsToName(root) && changes.length > 0) await freshness.require('expose', { signal })
+    if (!dryRun) await withdrawals.cancel(mark)
+    // The saved mark may have been removed elsewhere, so an explicit share is written although nothing differs.
+    const isRepeated = changes.length === 0 && !belongsToName(root) && !freshness.permits('expose')
+    return { root, changes: isRepeated ? [{ before: root, after: root }] : changes }
   }
 
   /** Throws if a conditional write was skipped. */

@@ -6,6 +6,9 @@ import type { AbortOptions } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
+import type { Unsharing } from '../../cluster/pins/unsharing.ts'
+import { editRefused } from '../../content/adder/folder-edit.ts'
+import { newestFirst } from '../../content/versions/history.ts'
 import type {
   Names,
   NameSource,
@@ -16,8 +19,8 @@ import type {
 } from '../../content/versions/names.ts'
 import { nameNotFound } from '../../content/versions/names.ts'
 import { nameReader } from '../../content/versions/reader.ts'
+import { versionOf } from '../../content/versions/record.ts'
 import { parseName, versionPrefix } from '../../content/versions/syntax.ts'
-import { unshared } from '../../model/pin/sharing.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
 import { invalidRequest, timedEntries } from './sources.ts'
@@ -30,7 +33,7 @@ function earlierResult (state: NameState | undefined, request: string): PublishR
   return version && { version, changed: true }
 }
 
-export function nameService (components: PublicationComponents, quotas: UploadQuotas): Names {
+export function nameService (components: PublicationComponents, quotas: UploadQuotas, withdrawals: Unsharing): Names {
   const { log } = components.consensus
   const reader = nameReader(log.pinset)
   const locks = new KeyedLock()
@@ -70,6 +73,11 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
       await log.writable?.({ signal })
       // A version that has not arrived yet may be shared, or have other settings.
       await catchUp(components, 'publish', { signal, target: { pinName: versionPrefix + name } })
+      // An edit keeps the other paths of the current version, which a missing version may have removed.
+      const objection = source.kind === 'edit' && options.share === true
+        ? await components.freshness.objection('revise', { signal })
+        : undefined
+      if (objection !== undefined) throw editRefused(`a path of a shared name cannot be changed, because ${objection}`)
       const state = view(await reader.get(name, { signal }))
       const earlier = earlierResult(state, request)
       if (earlier !== undefined) return earlier
@@ -91,7 +99,11 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
           name,
           'add',
           { signal },
-          async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
+          async (latest) => {
+            const result = earlierResult(latest, request) ?? await started.commit(content, view(latest))
+            if (result.version.shared) await withdrawals.cancel(versionPrefix + name)
+            return result
+          }
         )
       return await (meter?.commit(content.size, write) ?? write())
     } finally {
@@ -126,21 +138,16 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
         return removed
       }),
 
-    unshare: async (name, { signal } = {}) =>
-      await locked(parseName(name), 'withdraw', { signal }, async (state) => {
-        if (state === undefined) throw nameNotFound(name)
-        const marked = state.versions.filter(({ shared }) => shared)
-        for (const { cid } of marked) {
-          const pin = await log.pinset.get(CID.parse(cid), { signal })
-          if (pin !== undefined) {
-            await log.put({ ...pin, metadata: unshared(pin.metadata) }, { signal, unlessChanged: pin })
-          }
-        }
-        await log.settled()
-        if ((await reader.get(name, { signal }))?.versions.some(({ shared }) => shared) === true) {
-          throw new PinRefusedError('the name was changed in the meantime, and may still be shared. Try again')
-        }
-        return marked.map((each) => ({ ...each, shared: false }))
+    unshare: async (given, { signal } = {}) => {
+      const name = parseName(given)
+      await withdrawals.prepare({ signal })
+      return await locked(name, 'withdraw', { signal }, async (state) => {
+        const { pins, unconfirmed, failure } = await withdrawals.withdraw([versionPrefix + name], { signal })
+        if (failure !== undefined) throw new PinRefusedError(failure, { errorCode: 'conflict' })
+        if (state === undefined && pins.length === 0) throw nameNotFound(name)
+        return pins.flatMap((pin) => versionOf(pin) ?? []).filter(({ shared }) => shared).sort(newestFirst)
+          .map((version) => ({ ...version, shared: false, ...unconfirmed.length > 0 && { unconfirmed } }))
       })
+    }
   }
 }

@@ -16,6 +16,7 @@ import { exclusionOf } from '../../cluster/pins/candidates.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { PinJson } from '../../model/pin/pin-json.ts'
+import { isShared } from '../../model/pin/sharing.ts'
 import type { Metric } from '../../network/monitor/metric.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
@@ -139,7 +140,8 @@ export class PeerHost implements ReconcilerHost {
   }
 
   write = async (pin: PinJson, expected: PinJson, options: AbortOptions): Promise<boolean> =>
-    await this.#components.consensus.log.reconciliation?.write(pin, expected, options) ?? false
+    (!isShared(pin) || this.#components.freshness.permits('repairShared'))
+    && (await this.#components.consensus.log.reconciliation?.write(pin, expected, options) ?? false)
 
   /** Like `peers`, without the cost of reading the metrics. */
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))

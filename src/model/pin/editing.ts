@@ -39,6 +39,8 @@ export interface EditResult {
   /** The resulting pin. Undefined after a failure. */
   readonly pin?: Pin | undefined
   readonly error?: string | undefined
+  /** After an unshare, the names of the servers that have not confirmed it, and may still serve the pin. */
+  readonly unconfirmed?: readonly string[] | undefined
 }
 
 export interface RemovedPin {

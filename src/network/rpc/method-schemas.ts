@@ -77,6 +77,8 @@ const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str],
 export const maxErased = 1024
 /** The maximum number of paths in the response to `IPFSConnector.AcceptLoss`. */
 export const maxLostPaths = 1000
+/** The maximum number of targets in a call of `Pinset.Conceal`. */
+export const maxWithdrawn = 500
 export const maxGaps = 1024
 export const maxHeads = 1024
 /** The maximum number of pins in the response to `Pinset.Named`. A name has up to 1000 versions. */
@@ -143,6 +145,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Gaps': method('unary', empty, list(str, maxGaps), { maxReply: 256 * kib }),
   'Replication.Heads': method('unary', empty, list(cid, maxHeads), { maxReply: 256 * kib }),
   'Pinset.Get': method('unary', cid, list(bytes, 1)),
+  'Pinset.MayExpose': method('unary', empty, bool),
+  'Pinset.Conceal': method('unary', list(str, maxWithdrawn), list(str, maxWithdrawn)),
   'Pinset.Named': method('unary', str, list(bytes, maxNamedPins)),
   'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.

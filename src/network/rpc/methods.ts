@@ -148,6 +148,13 @@ export interface RpcMethods {
   'Pinset.Get': Unary<CID, readonly Uint8Array[]>
   /** Like `Pinset.Get`, for the pins with a name. */
   'Pinset.Named': Unary<string, readonly Uint8Array[]>
+  /** pinswarm servers only: returns whether the callee is current enough to write a shared pin again. */
+  'Pinset.MayExpose': Unary<Empty, boolean>
+  /**
+   * pinswarm servers only: takes CIDs and pin names that were unshared. The callee stops serving those whose changes it
+   * holds back, and returns those that it still shares.
+   */
+  'Pinset.Conceal': Unary<readonly string[], readonly string[]>
   /**
    * Tells the callee that the uploads with these root CIDs will not be pinned, so that its garbage collection does not
    * wait for those pins. Supported only by peers that set `verifies` in their ping.
@@ -281,6 +288,8 @@ export const rpcPolicy = {
   'Replication.Heads': 'open',
   'Pinset.Get': 'open',
   'Pinset.Named': 'open',
+  'Pinset.MayExpose': 'open',
+  'Pinset.Conceal': 'trusted',
   'IPFSConnector.ExpectNoPin': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',

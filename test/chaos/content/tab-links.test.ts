@@ -139,11 +139,11 @@ it('does not report a file as private if the server has not learned that it is p
     const policy = consensus.trust.policy as TrustPolicy
     const mocks = [vi.spyOn(policy, 'holds').mockReturnValue(true), vi.spyOn(policy, 'released').mockResolvedValue()]
     await run(client.pin(cid, { metadata: { [shareKey]: cid } }))
-    await expect(run(client.unshare(cid))).rejects.toThrow('may still be public')
+    await expect(run(client.unshare(cid))).rejects.toThrow('may still serve it')
     for (const mock of mocks) mock.mockRestore()
     await script.wait(2 * minute)
-    expect(isShared(await peer.pinGet(file.root))).toBe(true)
-    expect(await run(client.unshare(cid))).toBe(true)
+    // The server has applied the saved unshare to the pin that arrived later.
+    expect(isShared(await peer.pinGet(file.root))).toBe(false)
   })
 })
 

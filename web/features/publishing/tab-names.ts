@@ -7,6 +7,7 @@ import type { PeerId } from '@libp2p/interface'
 import { ApiError } from '../../../src/api/errors.ts'
 import { type AbortOptions, errorText } from '../../../src/base/component.ts'
 import { parseJson } from '../../../src/base/encoding/go/json.ts'
+import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { HeadsChangedError, type Names, type NameVersion } from '../../../src/content/versions/names.ts'
@@ -40,6 +41,14 @@ export function tabNames (peer: ClusterPeer): Names {
     probe: async (server, options) => await timedCall(peer.context, server, 'Names.Ready', {}, options)
   })
   const findServer = async (options: AbortOptions): Promise<PeerId> => (await servers.find(options)).server
+  // A server that lacks changes of the pinset cannot publish, but it can unshare.
+  const unsharingServers = new ServerFinder(peer, {
+    action: 'change names',
+    probe: async (server, options) =>
+      await timedCall(peer.context, server, 'Names.Ready', {}, options).catch((error: unknown) => {
+        if (errorCodeOf(error) !== 'conflict') throw error
+      })
+  })
   const { record, ...reader } = ownChanges(peer)
 
   const changedBy = async (call: Promise<readonly string[]>, isRemoval: boolean): Promise<readonly NameVersion[]> => {
@@ -78,7 +87,9 @@ export function tabNames (peer: ClusterPeer): Names {
       const target = [parseName(name), ...options.version === undefined ? [] : [options.version]]
       return await changedBy(rpc.call(await findServer(options), 'Names.Remove', target, options), true)
     },
-    unshare: async (name, options = {}) =>
-      await changedBy(rpc.call(await findServer(options), 'Names.Unshare', parseName(name), options), false)
+    unshare: async (name, options = {}) => {
+      const { server } = await unsharingServers.find(options)
+      return await changedBy(rpc.call(server, 'Names.Unshare', parseName(name), options), false)
+    }
   }
 }

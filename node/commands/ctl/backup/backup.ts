@@ -42,7 +42,9 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
  * pinset is incomplete if the peer has lost changes, or does not catch up with the cluster within a few seconds.
  */
 async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
-  if (!await hasFileList(client, signal)) return `${stillReceiving}. Follow it with "${program} health sync"`
+  if (!await hasFileList(client, signal)) {
+    return `${stillReceiving}. Follow it with "${program} health sync". If the machine that made the missing changes will not return, run "${program} health sync --give-up"`
+  }
   return (await clientOf(healthApi, client, { signal }).sync().catch(rethrow)).lostChanges === true
     ? `the pinset of this machine has lost changes. Follow the advice of "${program} health replication"`
     : undefined

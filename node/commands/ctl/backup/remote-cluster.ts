@@ -48,10 +48,14 @@ export function rethrow (cause: unknown, describe = (error: ApiError): string =>
 export const stillReceiving = 'this machine is still receiving the pinset'
 
 /** Waits a few seconds for the peer's pinset to catch up with the cluster. Returns false if it still lacks changes. */
-export const hasFileList = async (client: JsonClient, signal: AbortSignal): Promise<boolean> =>
-  await catchesUp(async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow), systemClock, {
-    signal
-  })
+export async function hasFileList (client: JsonClient, signal: AbortSignal): Promise<boolean> {
+  const read = async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow)
+  // Until a peer has learned the heads of the others, it counts no missing changes.
+  const isAsking = ({ syncing, synced, known }: Awaited<ReturnType<typeof read>>): boolean =>
+    syncing === true && synced >= known
+  while (isAsking(await read())) await systemClock.sleep(250, { signal })
+  return await catchesUp(read, systemClock, { signal })
+}
 
 /** Creates the adapter for a peer's REST API. `timeout` is how long the peer searches for each block, in ms. */
 export function remoteCluster (
@@ -66,7 +70,9 @@ export function remoteCluster (
   return {
     pinsNamed: async (name) => {
       if (!await (catchingUp ??= hasFileList(client, signal))) {
-        throw new UsageError(`${stillReceiving}. Try again when it has finished`)
+        throw new UsageError(
+          `${stillReceiving}. Try again when it has finished. If the machine that made the missing changes will not return, run "health sync --give-up"`
+        )
       }
       return (await toArray(client.allocations({ name, filter: 'all', signal }))).map((pin) => pinFromJson(pin))
     },

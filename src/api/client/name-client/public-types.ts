@@ -12,6 +12,7 @@ export type {
   PublishRestrictions,
   PublishResult,
   RemoveNameOptions,
+  UnsharedVersion,
   VersionRecord
 } from '../../../content/versions/names.ts'
 export type { PublishCallOptions } from '../names.ts'

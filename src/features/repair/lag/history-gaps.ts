@@ -4,6 +4,7 @@
  * Other servers learn of that decision through the RPC method `Replication.Gaps`.
  */
 import { type AbortOptions, errorText, monotonicTime } from '../../../base/component.ts'
+import { shortList } from '../../../base/format-list.ts'
 import { prefixRange, type Store } from '../../../base/store/store.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
 import type { Timing } from '../../../cluster/holders/timing.ts'
@@ -68,11 +69,13 @@ export class HistoryGaps {
     await this.#save(this.#stalled().filter((id) => known.has(id)))
   }
 
-  /** Gives up the changes that this peer cannot get. Returns their number. */
+  /** Gives up the changes that this peer cannot get. Returns a lower bound for their number. */
   async giveUp (): Promise<number> {
     const ids = this.#stalled()
+    // Only the newest missing block of each chain is known by its ID. The height of the DAG shows that more lie below.
+    const { known, synced } = this.#components.consensus.progress()
     await this.#save(ids)
-    return ids.length
+    return ids.length === 0 ? 0 : Math.max(ids.length, known - synced)
   }
 
   /** Returns the blocks that have been missing for too long to be merely in transit. */
@@ -112,7 +115,7 @@ export class HistoryGaps {
     const { store, log } = this.#components
     await store?.batch(ids.map((id) => ({ type: 'put', key: prefix + id, value: new Uint8Array(0) })), { sync: true })
     this.#apply(ids)
-    log.warn('gave up missing changes of the pinset:', ids.length)
+    log.warn('gave up missing changes of the pinset, with all earlier ones that no peer has:', shortList(ids))
   }
 
   #apply (ids: readonly string[]): void {

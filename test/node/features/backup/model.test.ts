@@ -1,4 +1,5 @@
 /** Runs seeded sequences of commands, and checks each restore and each verification against a model. */
+import { CID } from 'multiformats/cid'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -50,7 +51,11 @@ class Run {
     const state = await this.#server.state(this.#dice.of(names))
     if (state === undefined) return
     const { name, current, versions } = state
-    if (current.shared && this.#dice.chance(0.3)) return void await this.#server.names.unshare(name)
+    if (current.shared && this.#dice.chance(0.3)) {
+      const changed = await this.#server.names.unshare(name)
+      // The tracker checks the changed pins again, which needs the server's clock to run.
+      return await this.#server.cluster.pinnedOn(1, ...changed.map(({ cid }) => CID.parse(cid)))
+    }
     const { cid } = this.#dice.of(versions)
     await this.#server.succeed(
       'name',

@@ -71,7 +71,12 @@ describe.for(versions)('a server of version %s', (version) => {
     onTestFinished(() => void vi.useRealTimers())
     const sharing = routesOf(sharingApi, clientOf(await startServer(at('keeper'))).json)
     await vi.waitFor(async () =>
-      expect((await sharing.sharing()).ipns).toEqual([{ name: 'site', address, signer: 'signer', state: 'offline' }])
+      expect((await sharing.sharing()).ipns).toMatchObject([{
+        name: 'site',
+        address,
+        signer: 'signer',
+        state: 'offline'
+      }])
     )
   })
 

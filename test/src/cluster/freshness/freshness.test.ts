@@ -56,17 +56,26 @@ const all = purposes.join(' ')
 /** The facts that put a peer into each state, and the purposes that it does not simply permit then. */
 const cases: Record<PinsetState, readonly [Facts, Readonly<Record<string, string>>]> = {
   current: [{}, {}],
-  receiving: [{ missing: 1 }, { soon: 'publish revise', no: 'dropOrphans repair repairShared report' }],
+  receiving: [{ missing: 1 }, { soon: 'publish revise expose dropOrphans', no: 'repair repairShared report' }],
   starting: [{ stage: 'starting' }, { wait: all, no: 'dropOrphans repair repairShared report', yes: 'read' }],
   asking: [{ stage: 'asking' }, { wait: all, no: 'dropOrphans repair repairShared report' }],
-  listWait: [{ stage: 'listWait' }, { no: 'dropOrphans' }],
-  catchingUp: [{ replay: 'running' }, { wait: all, no: 'dropOrphans repair repairShared report' }],
-  stalled: [{ replay: 'stalled' }, { no: all, ask: 'read add', soon: 'publish revise', yes: 'collect' }],
-  behind: [{ isBehind: true }, { soon: 'publish revise', no: 'release dropOrphans repair repairShared vouch report' }],
-  gap: [{ missing: 1, hasGap: true }, { soon: 'publish revise', no: 'dropOrphans report' }],
-  heldGap: [{ replay: 'stalled', hasGap: true }, { no: all, ask: 'read add', soon: 'publish revise', yes: 'collect' }],
-  cutOff: [{ stage: 'alone', isCutOff: true }, { no: 'dropOrphans' }],
-  lost: [{ hasLost: true }, { no: 'revise release vouch' }]
+  listWait: [
+    { stage: 'listWait' },
+    { wait: 'publish revise expose release vouch', no: 'dropOrphans repair repairShared report' }
+  ],
+  catchingUp: [{ replay: 'running' }, { wait: all, no: 'dropOrphans repair repairShared report', yes: 'withdraw' }],
+  stalled: [{ replay: 'stalled' }, { no: all, ask: 'read add', soon: 'publish revise', yes: 'withdraw collect' }],
+  behind: [
+    { isBehind: true },
+    { soon: 'publish revise', no: 'expose release dropOrphans repair repairShared vouch report' }
+  ],
+  gap: [{ missing: 1, hasGap: true }, { no: 'revise expose dropOrphans report' }],
+  heldGap: [
+    { replay: 'stalled', hasGap: true },
+    { no: all, ask: 'read add', unheld: 'publish rewrite vouch', yes: 'withdraw collect repair repairShared' }
+  ],
+  cutOff: [{ stage: 'alone', isCutOff: true }, { no: 'expose dropOrphans repairShared' }],
+  lost: [{ hasLost: true }, { no: 'revise expose release repairShared vouch' }]
 }
 
 describe.for(pinsetStates)('in the state %s', (state) => {

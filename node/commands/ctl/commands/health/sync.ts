@@ -1,5 +1,5 @@
 /** `ipfs-cluster-ctl health sync`. */
-import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { formatCount } from '../../../../../src/base/encoding/counts.ts'
 import { command, toggle } from '../../command.ts'
 import { formatSync } from '../../format/health.ts'
 
@@ -8,8 +8,8 @@ export const healthSync = command({
     `Shows how far the contacted machine has synchronized its pinset: how many of the known changes (DAG blocks) are merged,
 how many are being fetched, how many ancestors of merged changes are missing, and how many files are pending in IPFS.
 
-If a machine died before the others had fetched its last changes, those stay missing. Repair then only adds copies, and no
-drain completes. Use --give-up if that machine will not return. The other servers follow within minutes. Files that the
+If a machine died before the others had fetched its last changes, those stay missing. After a minute, the servers publish again.
+But repair only adds copies, no drain completes, old versions stay, and some removals and edits are refused. Use --give-up if that machine will not return. The other servers follow within minutes. Files that the
 missing changes added or removed keep their earlier state.
 
 --give-up also ends the alert pinset_lost of the contacted machine. Files then expire, and old versions are removed, as its
@@ -24,7 +24,7 @@ pinset says.`,
     if (flags.giveUp) {
       const result = await client.giveUpMissing({ signal })
       const [changes, wasLost] = [Number(result['changes']), result['lost'] === true]
-      if (changes > 0) err(`Gave up ${plural(changes, 'missing change')}.\n`)
+      if (changes > 0) err(`Gave up the missing changes. There were at least ${formatCount(changes)}.\n`)
       if (wasLost) err('Gave up the changes that the pinset had lost. Expiry and retention apply again.\n')
       if (changes === 0 && !wasLost) {
         throw new Error('nothing was given up, because no change has been missing for half a minute')

@@ -11,7 +11,8 @@ import {
   exposureNotes,
   recordStays,
   revocationNotes,
-  uncheckedNotes
+  uncheckedNotes,
+  unshareNotes
 } from '../../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
@@ -162,13 +163,16 @@ export async function endSharing (
   const links = await linksOf(context, info)
   const notes = ['Copies that were already downloaded or cached remain.']
 
+  const unreached = new Set<string>()
+  const onUnconfirmed = (servers: readonly string[]): void => servers.forEach((name) => unreached.add(name))
+
   /** Records for each target whether it had a public or private link. Omits targets whose request the peer refused. */
   const results = new Map<Shareable, boolean>()
   for (const target of targets) {
     await attempt(context, titleOf(target), async () => {
       const own = links.filter((link) => contains(target, link))
       for (const { id } of own) ids.add(id)
-      const wasPublic = innerPath(target) === '' && await makePrivate(client, target, { signal })
+      const wasPublic = innerPath(target) === '' && await makePrivate(client, target, { signal, onUnconfirmed })
       results.set(target, wasPublic || own.length > 0)
       if (wasPublic && addressesOf(info, publishedName(target)).length > 0) notes.push(recordStays)
       if (!wasPublic || info.announce === undefined || info.serves_all) return
@@ -224,7 +228,12 @@ export async function endSharing (
   }
   printNotes(context, remaining)
   if (done + revoked.size > 0) {
-    printNotes(context, [...notes, ...revocationNotes([...unconfirmed]), ...exposureNotes(info)])
+    printNotes(context, [
+      ...notes,
+      ...unshareNotes([...unreached]),
+      ...revocationNotes([...unconfirmed]),
+      ...exposureNotes(info)
+    ])
   }
   failOn([
     ...failures(failed, 'file'),
