@@ -105,7 +105,10 @@ function doubtOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline |
   }
   if (caveats.includes('syncing')) {
     const note = 'Their state is unknown until the list is complete.'
-    return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }
+    const hints = peers.some(({ problem }) => problem === 'offline')
+      ? ['If only an offline machine has the rest, “pinswarm health sync” shows the remedy.']
+      : []
+    return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note, ...hints] }
   }
   if (states.unknown.files > 0) {
     const short = `${plural(states.unknown.files, noun)} could not be checked`

@@ -16,9 +16,11 @@ import { isAuthorizationError } from '../errors.ts'
 import type { Members } from './members.ts'
 import { isOnline, isTab, profileOf } from './peer-profile.ts'
 
-interface Components extends Pick<PeerContext, 'transport' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'> {
+interface Components
+  extends Pick<PeerContext, 'options' | 'transport' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'>
+{
   readonly consensus: CrdtConsensus
-  readonly members: Pick<Members, 'otherServers'>
+  readonly members: Pick<Members, 'otherServers' | 'all'>
 }
 
 /** The longest time in ms after the start for which the first connections are awaited. */
@@ -120,6 +122,12 @@ export class HeadsQuery implements Startable {
       && others?.some(({ id }) => isOnline(monitor, id) && trust.policy?.holds(id) !== true) !== true
   }
 
+  readonly #isOnlyServer = (): boolean => {
+    const { options, members } = this.#components
+    // A peer that knows no members may be joining.
+    return options.lightPeer === undefined && members.otherServers()?.length === 0 && members.all().length > 1
+  }
+
   #ask (peer: PeerId): void {
     const { consensus, clock, log } = this.#components
     const id = peer.toString()
@@ -200,7 +208,8 @@ export class HeadsQuery implements Startable {
     this.#components.freshness.reportContact({
       stage: this.#hasHeard ? 'heard' : unheard,
       servers: queries.filter(({ isServer }) => isServer).map(({ peer }) => peer),
-      isCutOff: this.#isCutOff
+      isCutOff: this.#isCutOff,
+      isOnlyServer: this.#isOnlyServer
     })
   }
 }

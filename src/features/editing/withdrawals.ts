@@ -36,6 +36,7 @@ const retryDelay = 10_000
 const maxServers = 16
 const noValue = new Uint8Array(0)
 
+const orList = new Intl.ListFormat('en', { type: 'disjunction' })
 const keyOf = (target: string): string => prefix + encodeURIComponent(target)
 
 async function pinsOf (pinset: PinsetReader, targets: readonly string[], abort: AbortOptions) {
@@ -49,7 +50,7 @@ async function pinsOf (pinset: PinsetReader, targets: readonly string[], abort: 
 }
 
 const unreachedText = (names: readonly string[]): string =>
-  `this machine no longer shares it, but no other server has confirmed that. A gateway on ${shortList(names)} may `
+  `it is private on this machine, but no other server has confirmed that. A gateway on ${orList.format(names)} may `
   + 'still serve it. The unshare is saved, and is applied again when this machine has reached a server. If the others '
   + 'are gone for good, remove them with "pinswarm peers rm"'
 

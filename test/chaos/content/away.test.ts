@@ -133,7 +133,7 @@ it.for(['before', 'while'])('an offline unshare fails, and later ends a link mad
     // These changes outrank a write on the laptop.
     for (const name of ['one', 'two', 'three']) await set(script, home, { ...share, name })
     await publish('2', true)
-    expect((await set(script, laptop, unshare))?.error).toMatch(/A gateway on peer 1, peer 2 may still serve it/)
+    expect((await set(script, laptop, unshare))?.error).toMatch(/A gateway on peer 1 or peer 2 may still serve it/)
     await expect(script.run(namesOf(laptop.peer).unshare('site'))).rejects.toThrow('is saved')
     expect(await statesOn(home, laptop)).toEqual(['public', 'private'])
     await script.restart(laptop, () => {})

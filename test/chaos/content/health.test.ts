@@ -118,7 +118,7 @@ it('repair continues across a gap in the history, and removes holders once the g
     await script.cluster.within(async () => a.consensus.progress().wanted > 0, 3 * minute, 5)
     await c.crash(false)
     await script.wait(5 * minute)
-    expect(await script.problems(a)).toContain('no_reconciler')
+    expect([await script.problems(a), a.peer.lacking()]).toEqual([['offline'], []])
     await script.wait(gracePeriod)
     expect(hasCopy(b, file)).toBe(true)
     expect(await script.problems(a)).toEqual(['offline', 'history_gap'])

@@ -12,7 +12,7 @@ test('an offline add makes no file public again, and an offline unshare is appli
   for (const name of ['removed', 'kept']) await home.pinswarm(`share ${name}`)
   await vi.waitFor(async () => {
     for (const cid of [removed, kept]) {
-      expect((await laptop.client.allocation(cid)).metadata).toHaveProperty(['pinswarm.share'])
+      expect((await laptop.client.pinGet(cid)).metadata).toHaveProperty(['pinswarm.share'])
     }
   })
   await laptop.stop()
@@ -22,7 +22,7 @@ test('an offline add makes no file public again, and an offline unshare is appli
 
   await laptop.start()
   await laptop.add('removed')
-  await expect(laptop.pinswarm(`pin set --name other ${kept}`)).rejects.toThrow('pinswarm peers rm')
+  await expect(laptop.pinswarm(`pin set --set-name other ${kept}`)).rejects.toThrow('pinswarm peers rm')
   await expect(laptop.pinswarm('unshare kept')).rejects.toThrow(
     /exited with 1: .*A gateway on home may still serve it/s
   )

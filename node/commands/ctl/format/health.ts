@@ -55,13 +55,16 @@ export function formatSync (sync: JsonObject, isPlain = false): string {
   const [synced, known] = [count('synced'), count('known')]
   // Round down, so that 100 % is only shown when nothing is missing.
   const percent = known === 0 ? 100 : Math.floor(synced / known * 1000) / 10
+  const isSyncing = sync['syncing'] === true
+  const activity = synced < known ? 'receiving changes' : 'waiting for the other servers to report their changes'
   return `synced ${synced} of ${known} (${percent.toFixed(1)} %) | ${isPlain ? 'files' : 'pins'}: ${count('pins')}\n`
     + `heads: ${count('heads')} | height: ${count('height')} | queue: ${count('queue')} | wanted: ${
       count('wanted')
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
-    + (isPlain && sync['syncing'] === true
-      ? 'This machine is receiving changes. Edits and removals wait for them.\n'
+    + (isPlain && isSyncing ? `This machine is ${activity}. Edits and removals may wait for that.\n` : '')
+    + (count('wanted') > 0 && !isSyncing
+      ? 'Changes are missing. Start the machine that made them. If it will not return, run "health sync --give-up".\n'
       : '')
     + (sync['lost_changes'] === true
       ? 'The pinset has lost changes. For the remedy, see "health replication".\n'

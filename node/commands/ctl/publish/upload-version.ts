@@ -75,7 +75,7 @@ async function sendDifferences (
     const isUnreadable = error instanceof ApiError && error.code === 500 && readFailures.has(error.errorCode)
     // The server's message is about an edit, which the user has not asked for.
     if (errorCodeOf(error) === 'edit_refused') {
-      return 'the current version is incomplete, or differs too much to be reused'
+      return 'the current version is incomplete, may not be the latest one, or differs too much to be reused'
     }
     if (!isUnreadable) throw error
     return `the current version cannot be reused (${errorText(error)})`

@@ -99,6 +99,12 @@ it('applies the strictest decision, but first waits for a state that ends by its
   expect(await behaviorOf({ replay: 'stalled', stage: 'asking' }, 'remove')).toBe('wait')
 })
 
+it('the only trusted server does not wait for its first connections', () => {
+  const { freshness } = peerWith({})
+  freshness.reportContact({ stage: 'starting', servers: [], isCutOff: () => false, isOnlyServer: () => true })
+  expect(freshness.is('current')).toBe(true)
+})
+
 it('awaits only the changes that were known at first', async () => {
   const { freshness, clock, counts } = peerWith({ missing: 2 })
   const objection = freshness.objection('publish')

@@ -2,6 +2,11 @@
 import { formatCount } from '../../../../../src/base/encoding/counts.ts'
 import { command, toggle } from '../../command.ts'
 import { formatSync } from '../../format/health.ts'
+import { wrapped } from '../../format/table.ts'
+
+const afterGivingUp = 'The changes that had arrived now take effect, even if only the lost machine has their content. '
+  + 'Check "pinswarm status", and bring back an earlier version of an unavailable name with "pinswarm name rollback". '
+  + 'The missing changes may have ended links, so also check "pinswarm share" and "pinswarm share --links".'
 
 export const healthSync = command({
   description:
@@ -24,10 +29,14 @@ pinset says.`,
     if (flags.giveUp) {
       const result = await client.giveUpMissing({ signal })
       const [changes, wasLost] = [Number(result['changes']), result['lost'] === true]
-      if (changes > 0) err(`Gave up the missing changes. There were at least ${formatCount(changes)}.\n`)
+      if (changes > 0) {
+        err(wrapped(`Gave up the missing changes. There were at least ${formatCount(changes)}. ${afterGivingUp}`))
+      }
       if (wasLost) err('Gave up the changes that the pinset had lost. Expiry and retention apply again.\n')
       if (changes === 0 && !wasLost) {
-        throw new Error('nothing was given up, because no change has been missing for half a minute')
+        throw new Error(
+          'nothing was given up, because no change is missing, or it has been missing for less than half a minute'
+        )
       }
     }
     await out.value(await client.sync({ signal }), formatSync)
