@@ -1,5 +1,5 @@
 /** Replays single cases of a machine that is offline, or that dies in the middle of a sync. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import type { PinEdit } from '../../../src/model/pin/editing.ts'
 import { isShared, shareKey } from '../../../src/model/pin/sharing.ts'
 import { collect, testCid } from '../../contract/values.ts'
@@ -144,6 +144,25 @@ it.for(['before', 'while'])('an offline unshare fails, and later ends a link mad
     await set(script, home, share)
     await script.wait(minute)
     expect(await stateOn(laptop)).toBe('public')
+  })
+})
+
+it('a reconciler that is cut off from the trusted servers repairs only private files', async () => {
+  await scripted({}, async (script, home, other, dead) => {
+    const spare = await uniqueFile('spare', 2)
+    await script.add(home, file, { ...share, ...factor(2, home, dead) })
+    await script.add(home, spare, factor(2, home, dead))
+    await script.wait(minute)
+    const mocks = [home, other].map(({ ipfs: { peer: { context: { freshness } } } }) => {
+      const is = freshness.is.bind(freshness)
+      return vi.spyOn(freshness, 'is').mockImplementation((state) => state === 'cutOff' || is(state))
+    })
+    await dead.crash(false)
+    await script.wait(2 * gracePeriod)
+    expect([hasCopy(other, spare), hasCopy(other, file)]).toEqual([true, false])
+    for (const mock of mocks) mock.mockRestore()
+    await script.wait(gracePeriod)
+    expect(hasCopy(other, file)).toBe(true)
   })
 })
 

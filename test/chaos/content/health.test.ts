@@ -124,7 +124,7 @@ it('repair continues across a gap in the history, and removes holders once the g
     expect(await script.problems(a)).toEqual(['offline', 'history_gap'])
     expect((await a.peer.pinGet(file.root)).allocations).toHaveLength(3)
 
-    expect(await script.run(b.ipfs.replication.gaps.giveUp())).toBe(1)
+    expect(await script.run(b.ipfs.replication.gaps.giveUp())).toBe(5)
     await script.wait(gracePeriod)
     expect(await script.problems(a)).toEqual(['offline'])
     expect((await a.peer.pinGet(file.root)).allocations).toHaveLength(2)
