@@ -31,6 +31,8 @@ export interface FoundPin {
   readonly pin: Pin | undefined
   /** False if no peer could be asked, so that the result is only the saved state. */
   readonly isCurrent: boolean
+  /** True if the pin is not the saved one, but has just come from a server. */
+  readonly isLookedUp?: boolean | undefined
 }
 
 /** @internal */
@@ -101,7 +103,7 @@ export class PinLookup {
     const found = this.isNeeded && !this.#isCurrent(cid) ? await this.#askFor(cid, options) : undefined
     if (found !== undefined) {
       if (found.length > 0) await waitUntil(() => freshness.knowsHeads && replay?.hasHeads !== false)
-      return { pin: found[0], isCurrent: found.length === 0 || freshness.knowsHeads }
+      return { pin: found[0], isCurrent: found.length === 0 || freshness.knowsHeads, isLookedUp: freshness.knowsHeads }
     }
     await waitUntil(() => this.#isCurrent(cid))
     return {
@@ -112,12 +114,14 @@ export class PinLookup {
 
   /**
    * Returns the reason why a write may not keep a share mark now, or undefined if it may. It does not wait for a sync. A
-   * tab also asks its servers, because it is only as current as they are.
+   * pin that was looked up, and any pin of a tab, is only as current as the servers, so they are asked.
    */
-  async objectionToExposure ({ signal }: AbortOptions): Promise<string | undefined> {
+  async objectionToExposure ({ signal }: AbortOptions, isLookedUp = false): Promise<string | undefined> {
     const { freshness, isTab } = this.#components
-    const objection = await freshness.objection('expose', { signal, isEnough: () => freshness.isSyncing })
-    if (objection !== undefined || !isTab || freshness.servers.length === 0) return objection
+    if (!isLookedUp) {
+      const objection = await freshness.objection('expose', { signal, isEnough: () => freshness.isSyncing })
+      if (objection !== undefined || !isTab || freshness.servers.length === 0) return objection
+    }
     const replies = await Promise.all(
       freshness.servers.slice(0, maxAsked).map(async (peer) =>
         await timedCall(this.#components, peer, 'Pinset.MayExpose', {}, { signal })
@@ -128,7 +132,7 @@ export class PinLookup {
     signal?.throwIfAborted()
     return replies.includes(true)
       ? undefined
-      : 'the server of this tab may lack changes such as an unshare. Run "pinswarm status" there'
+      : 'the connected server may lack changes such as an unshare. Run "pinswarm status" there'
   }
 
   /** Returns true if the local pinset has the present value of a CID, although the sync has not ended. */

@@ -150,7 +150,7 @@ export class PinPipeline {
       pin !== undefined && isShared(pin) && keepsOptions !== isShared(requested)
     let found = await lookup.forWrite(requested.cid, abort)
     if (keepsMark(found)) {
-      const objection = await lookup.objectionToExposure(abort)
+      const objection = await lookup.objectionToExposure(abort, found.isLookedUp)
       if (objection !== undefined && !canDefer) throw refusal(objection)
       if (objection !== undefined) return { existing: found.pin, isDeferred: true }
       // An unshare may have arrived during that check.
