@@ -196,7 +196,7 @@ async function dieInSync (
   await laptop.crash(false)
   for (const { disk } of script.cluster.members) disk.writeTime = 0
   await script.wait(2 * minute)
-  expect(home.consensus.replay.state).toBe('stalled')
+  expect(home.consensus.replay?.state).toBe('stalled')
 }
 
 const smallBatches = { crdt: { bulk: { groupBlocks: 2 }, fetching: { maxWaitingBlocks: 3 } } }

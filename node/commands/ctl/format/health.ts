@@ -63,7 +63,7 @@ export function formatSync (sync: JsonObject, isPlain = false): string {
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
     + (isPlain && isSyncing ? `This machine is ${activity}. Edits and removals may wait for that.\n` : '')
-    + (count('wanted') > 0 && !isSyncing
+    + (isPlain && count('wanted') > 0 && !isSyncing
       ? 'Changes are missing. Start the machine that made them. If it will not return, run "health sync --give-up".\n'
       : '')
     + (sync['lost_changes'] === true

@@ -13,6 +13,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { formatSync } from '../../../../node/commands/ctl/format/health.ts'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
 import type { HttpServer } from '../../../../node/http/server.ts'
 import { createHttpServer } from '../../../../node/http/server.ts'
@@ -533,4 +534,15 @@ test('prints the received items and then an error if a listing fails midway', as
     2,
     'LINE\nAn error occurred:\n  Code: 500\n  Message: the listing broke\n'
   ])
+})
+
+it.for(
+  [
+    [{ wanted: 1 }, 'run "health sync --give-up"'],
+    [{ wanted: 1, syncing: true }, 'is receiving changes'],
+    [{ known: 7, syncing: true }, 'is waiting for the other servers']
+  ] as const
+)('health sync explains the state %j on a terminal', ([state, sentence]) => {
+  const counts = { synced: 7, known: 9, pins: 1, heads: 1, height: 7, queue: 0, wanted: 0, dirty: true }
+  expect(formatSync({ ...counts, pin_queued: 0, pinning: 0, pin_error: 0, ...state }, true)).toContain(sentence)
 })
