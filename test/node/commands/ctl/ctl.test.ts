@@ -536,7 +536,7 @@ test('prints the received items and then an error if a listing fails midway', as
   ])
 })
 
-it.for(
+test.for(
   [
     [{ wanted: 1 }, 'run "health sync --give-up"'],
     [{ wanted: 1, syncing: true }, 'is receiving changes'],
