@@ -19,7 +19,7 @@ import { prefixRange } from '../../base/store/store.ts'
 import type { EditorContext } from '../../cluster/components.ts'
 import { requestStatuses } from '../../cluster/holders/status-requests.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
-import { isConnected, isOnline } from '../../cluster/members/peer-profile.ts'
+import { isConnected, isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
 import type { Unsharing, Withdrawal } from '../../cluster/pins/unsharing.ts'
 import type { Pin } from '../../model/pin/pin.ts'
@@ -157,7 +157,11 @@ export class Withdrawals implements Unsharing, Startable {
   /** Waits until the online servers no longer share the targets. `isReached` is also true if there are no others. */
   async #confirm (targets: readonly string[], abort: AbortOptions) {
     const { self, members, monitor, transport, consensus: { trust }, clock, log } = this.#components
-    const servers = members().filter(({ id, kind }) => kind === 'server' && !id.equals(self) && trust.isTrusted(id))
+    // A server that has just joined is online before it is listed.
+    const online = onlineServers(monitor).map((id) => ({ id, name: monitor.latestPing(id)?.peerName ?? '' }))
+    const known = [...online, ...members().filter(({ kind }) => kind === 'server')]
+    const servers = [...new Map(known.map((server) => [server.id.toString(), server])).values()]
+      .filter(({ id }) => !id.equals(self) && trust.isTrusted(id))
     const connected = servers.filter(({ id }) => isConnected(transport, id))
     const reachable = new Set([...connected, ...servers.filter(({ id }) => isOnline(monitor, id))])
     const asked = [...reachable].slice(0, maxServers)

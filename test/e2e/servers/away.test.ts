@@ -8,6 +8,7 @@ test('an offline add makes no file public again, and an offline unshare is appli
   const [home, laptop] = [await createWithGateway(machines, 'home'), await machines.create('laptop')]
   await home.start()
   await laptop.start('join', await home.invite())
+  for (const { client } of [home, laptop]) await expect.poll(async () => await client.members()).toHaveLength(2)
   const [removed, kept] = [await home.add('removed', '--wait'), await home.add('kept', '--wait')]
   for (const name of ['removed', 'kept']) await home.pinswarm(`share ${name}`)
   await vi.waitFor(async () => {
