@@ -228,6 +228,8 @@ test('publishes uploads under a name, queues edits, and restores a removed name'
   await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt'])
 
   await goTo(page, 'Add')
+  // The page of a name has an input with the same label.
+  await expect(entriesOf(page)).toHaveCount(0)
   await page.getByLabel('Files to add').setInputFiles([textFile('one.txt', 'one')])
   await page.getByLabel('Publish under a name').check()
   await page.getByLabel('Name', { exact: true }).first().fill(name)
