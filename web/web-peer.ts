@@ -1,8 +1,8 @@
 /** The public interface of a peer in a browser tab, exported from `pinswarm/web`. */
 import type { ClusterClient } from '../src/api/client.ts'
 import type { AddInput } from '../src/api/client/add-input.ts'
-import type { OnUpload } from '../src/api/client/counted-body.ts'
 import type { NameClient } from '../src/api/client/name-client/name-client.ts'
+import type { OnUpload } from '../src/api/client/requests/counted-body.ts'
 import type { PeerAddOptions, PeerApi, PeerEvents } from '../src/api/peer/peer-api.ts'
 import type { AbortOptions, ComponentLogger } from '../src/base/component.ts'
 import type { JoinLink } from '../src/network/join/join-link.ts'

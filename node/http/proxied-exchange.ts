@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream'
 import { ProxyAgent, request as send } from 'undici'
-import type { ClientRequest, ClientResponse } from '../../src/api/client/transport.ts'
+import type { ClientRequest, ClientResponse } from '../../src/api/client/requests/transport.ts'
 import { errorText } from '../../src/base/component.ts'
 import { trustedCertificates } from './trusted-certificates.ts'
 

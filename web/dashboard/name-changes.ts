@@ -5,7 +5,7 @@
 import type { UploadEntry } from '../../src/api/client.ts'
 import { encrypting } from '../../src/api/client/name-client/encrypted-source.ts'
 import type { PublishCallOptions } from '../../src/api/client/names.ts'
-import { newRequestId } from '../../src/api/client/request-id.ts'
+import { newRequestId } from '../../src/api/client/requests/request-id.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { headsOf } from '../../src/content/versions/history.ts'
 import type { NameSource, NameState, PublishOptions } from '../../src/content/versions/names.ts'

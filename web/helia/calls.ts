@@ -3,7 +3,7 @@
  * are dag-cbor. The route exists only between the tabs of a browser profile.
  */
 import * as dagCbor from '@ipld/dag-cbor'
-import type { Transport } from '../../src/api/client/transport.ts'
+import type { Transport } from '../../src/api/client/requests/transport.ts'
 import { type ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
 import type { AbortOptions } from '../../src/base/component.ts'
 import { asError, errorText } from '../../src/base/component.ts'

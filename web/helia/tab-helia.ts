@@ -4,7 +4,7 @@
  */
 import type { Helia } from '@helia/interface'
 import type { DNS } from '@multiformats/dns'
-import type { Transport } from '../../src/api/client/transport.ts'
+import type { Transport } from '../../src/api/client/requests/transport.ts'
 import { Semaphore } from '../../src/base/async/semaphore.ts'
 import type { AbortOptions } from '../../src/base/component.ts'
 import { systemClock } from '../../src/base/component.ts'

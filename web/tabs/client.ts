@@ -1,5 +1,5 @@
 /** Runs in follower tabs and forwards API requests to the leader tab. */
-import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
+import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/requests/transport.ts'
 import type { HeaderList } from '../../src/api/http/response.ts'
 import { toStream } from '../../src/api/http/response.ts'
 import { onAbort } from '../../src/base/async/signals.ts'

@@ -2,7 +2,7 @@
  * A client transport that survives a change of leader tab. Uploads, downloads and event streams resume with the new
  * leader.
  */
-import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/transport.ts'
+import type { ClientRequest, ClientResponse, Transport } from '../../src/api/client/requests/transport.ts'
 import type { HeaderList } from '../../src/api/http/response.ts'
 import { encodeSentEvent } from '../../src/api/http/sse.ts'
 import { LeaderGoneError } from '../errors.ts'

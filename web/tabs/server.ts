@@ -1,6 +1,6 @@
 /** Runs in the leader tab and serves API requests from the other tabs. */
 import type { Api } from '../../src/api/api.ts'
-import { localTransport } from '../../src/api/client/transport.ts'
+import { localTransport } from '../../src/api/client/requests/transport.ts'
 import { errorText } from '../../src/base/component.ts'
 import { errorCodeOf } from '../../src/base/error-codes.ts'
 import type { TabChannel } from './channel.ts'

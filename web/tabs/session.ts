@@ -3,8 +3,8 @@
  * the leader tab.
  */
 import type { Api } from '../../src/api/api.ts'
-import type { Transport } from '../../src/api/client/transport.ts'
-import { failingAs, localTransport } from '../../src/api/client/transport.ts'
+import type { Transport } from '../../src/api/client/requests/transport.ts'
+import { failingAs, localTransport } from '../../src/api/client/requests/transport.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { AbortOptions, Logger } from '../../src/base/component.ts'
 import { errorText, systemClock, timeSince } from '../../src/base/component.ts'

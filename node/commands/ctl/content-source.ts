@@ -1,7 +1,7 @@
 /** Lets commands such as `ls`, `get` and `cat` read content from either the cluster or a backup. */
 import { type ContentOptions, nodeOf, type RemoteNode } from '../../../src/api/client/content.ts'
 import { escapedPath, type JsonClient } from '../../../src/api/client/json-client.ts'
-import type { SelectionRequest } from '../../../src/api/client/query.ts'
+import type { SelectionRequest } from '../../../src/api/client/requests/query.ts'
 import { abortWith } from '../../../src/base/async/signals.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'

@@ -2,7 +2,7 @@
  * Implements `--debug`, which logs requests and responses to stderr. Headers are omitted, because they contain
  * credentials.
  */
-import type { Transport } from '../../../src/api/client/transport.ts'
+import type { Transport } from '../../../src/api/client/requests/transport.ts'
 
 async function* logBody (body: AsyncIterable<Uint8Array>, err: (text: string) => void): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder()

@@ -1,5 +1,5 @@
 /** Filter and pagination flags for commands that list pins. */
-import type { SelectionRequest } from '../../../src/api/client/query.ts'
+import type { SelectionRequest } from '../../../src/api/client/requests/query.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import { asText } from '../../../src/base/encoding/go/json.ts'
 import type { CommandContext, Values } from './command.ts'

@@ -24,7 +24,7 @@ const init = command({
 const daemon = command({
   summary: 'Run the server',
   flags: daemonFlags,
-  run: async (context) => await (await import('./daemon.ts')).daemon(context, context.flags)
+  run: async (context) => await (await import('./run/daemon.ts')).daemon(context, context.flags)
 })
 
 const secret = command({
@@ -54,14 +54,14 @@ old secret cannot connect to a Go peer with the new one, but both can connect to
 
 Browser tabs need a new link from \`invite\`. Restart followers, and programs that use \`pinswarm ctl --secret\`, with
 the new secret.`,
-      run: async (context) => await (await import('./secret.ts')).rotate(context, context.flags)
+      run: async (context) => await (await import('./config/secret.ts')).rotate(context, context.flags)
     }),
     finish: command({
       summary: 'Remove the old secret, once every machine has the new one',
       notes:
         `From its next start, this machine connects only to and from machines that have the new secret. A machine that missed the rotation
 is disconnected until it gets the new secret.`,
-      run: async (context) => await (await import('./secret.ts')).finish(context)
+      run: async (context) => await (await import('./config/secret.ts')).finish(context)
     })
   }
 })
@@ -152,7 +152,8 @@ to true. A grace period or scrub interval that is already in the file is kept. R
 --rebalance needs a restart. Then follow the repairs with \`pinswarm health replication\`.
 
 To turn repair off again, set \`cluster.replication.repair\` to false.`,
-      run: async (context) => await (await import('./replication-enable.ts')).enableReplication(context, context.flags)
+      run: async (context) =>
+        await (await import('./config/replication-enable.ts')).enableReplication(context, context.flags)
     })
   }
 })
@@ -170,7 +171,7 @@ const rewards = command({
         statements: toggle('pay by monthly statements instead of daily payout files'),
         minimumPayout: optional('amount', 'smallest payment in a statement, such as 5; implies --statements')
       },
-      run: async (context) => await (await import('./rewards-init.ts')).rewardsInit(context, context.flags)
+      run: async (context) => await (await import('./config/rewards-init.ts')).rewardsInit(context, context.flags)
     })
   }
 })
@@ -186,7 +187,7 @@ const config = command({
         `Each line has the key, the problem, the value (unless it may be a secret), and the file or CLUSTER_* environment
 variable that sets it. The exit code is 1 if pinswarm would refuse to start, and 0 otherwise. The check also works while
 a pinswarm or Go peer is running in the folder.`,
-      run: async (context) => await (await import('./config-check.ts')).configCheck(context, context.flags)
+      run: async (context) => await (await import('./config/check.ts')).configCheck(context, context.flags)
     }),
     export: command({
       summary: 'Print a service.json for migrating back to a Go peer',
@@ -203,7 +204,7 @@ a pinswarm or Go peer is running in the folder.`,
 a Go peer must not open pinswarm's store. Keys and listeners that Go does not support are omitted. A configuration with
 the embedded IPFS node (\`ipfs_connector.helia\`) is rejected, because a Go peer would silently use the IPFS node at port
 5001.`,
-      run: async (context) => await (await import('./config-export.ts')).configExport(context, context.flags)
+      run: async (context) => await (await import('./config/export.ts')).configExport(context, context.flags)
     }),
     template: command({
       summary: 'Print the configuration to publish for followers',
@@ -215,7 +216,7 @@ follower needs, and no credentials, private keys, webhooks, paths or payout addr
 The command refuses if the cluster uses Raft, trusts all machines, is closed, or has no public address. For followers in a
 private network, set cluster.announce_multiaddress. The public addresses of trusted servers in cluster.peer_addresses are
 included too. Publish a new template after you change the secret, the addresses or the trusted machines.`,
-      run: async (context) => await (await import('./config-template.ts')).configTemplate(context)
+      run: async (context) => await (await import('./config/template.ts')).configTemplate(context)
     })
   }
 })

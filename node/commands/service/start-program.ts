@@ -95,7 +95,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
       summary: 'Join a cluster permanently, and start pinswarm',
       // The cast is safe, because this program sets `hasFlagsAnywhere`, so `context.flags` includes the global flags.
       run: async (context) =>
-        await (await import('./start.ts')).joinAndStart(
+        await (await import('./run/start.ts')).joinAndStart(
           context,
           context.args[0],
           context.flags as StartFlags & JoinFlags
@@ -105,7 +105,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
     ...folderCommands,
     ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))
   },
-  run: async (context) => await (await import('./start.ts')).start(context, context.flags as StartFlags)
+  run: async (context) => await (await import('./run/start.ts')).start(context, context.flags as StartFlags)
 }
 
 /** The commands to suggest when the user types an unknown one. They include subcommands such as `service daemon`. */

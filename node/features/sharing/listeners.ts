@@ -1,6 +1,6 @@
 /** Derives from the configuration which public listeners a peer has, and how others reach them. */
 import { networkInterfaces } from 'node:os'
-import { isLoopbackUrl } from '../../../src/api/client/share-links.ts'
+import { isLoopbackUrl } from '../../../src/api/client/url-reach.ts'
 import type { GatewayState } from '../../../src/api/definitions/gateway.ts'
 import type { IpnsAddress } from '../../../src/api/definitions/ipns.ts'
 import type { AnnounceInfo, SharingInfo } from '../../../src/api/definitions/sharing.ts'

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { text } from 'node:stream/consumers'
-import { textLines } from '../../../src/api/client/responses.ts'
+import { textLines } from '../../../src/api/client/requests/responses.ts'
 import { backoffTime } from '../../../src/base/async/backoff.ts'
 import type { Clock, Logger } from '../../../src/base/component.ts'
 import { errorText, timeSince } from '../../../src/base/component.ts'

@@ -1,9 +1,9 @@
 /** The forms in which an application can pass content to `add`, `put` and `publish`, and the checks for misuse. */
 import type { Content, UploadEntry } from '../multipart/writer.ts'
 import { droppedEntries, type DroppedFiles, isDrop } from './browser/dropped-files.ts'
+import { DerivedContent, type UploadEntries } from './requests/upload.ts'
 import { isAsyncReadable, type Readable } from './streams/input-stream.ts'
 import { EntryStream, FileStream, isChunk, type StreamChunk } from './streams/upload-streams.ts'
-import { DerivedContent, type UploadEntries } from './upload.ts'
 
 /** The content of one file. A string is always text, never a path. A `File` also has a name. */
 export type FileContent = string | Blob | ArrayBuffer | ArrayBufferView

@@ -7,9 +7,9 @@ import type { Infer } from '../../base/encoding/json-codec.ts'
 import type { BodyOf, Definition } from '../definitions/definition.ts'
 import { ApiError } from '../errors.ts'
 import type { JsonClient } from './json-client.ts'
-import type { Method } from './request-sender.ts'
-import type { RouteParameters } from './route-call.ts'
-import { decoded, decodedLines, requestOf } from './route-call.ts'
+import type { Method } from './requests/request-sender.ts'
+import type { RouteParameters } from './requests/route-call.ts'
+import { decoded, decodedLines, requestOf } from './requests/route-call.ts'
 
 type Group = Readonly<Record<string, Definition & { readonly method: Method }>>
 type Arguments<Input> = Record<never, never> extends Input ? [input?: Input] : [input: Input]

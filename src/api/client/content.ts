@@ -6,8 +6,8 @@ import type { Json } from '../../base/encoding/go/json.ts'
 import { asBigInt, asNumber, asObject, asText } from '../../base/encoding/go/json.ts'
 import type { FileMetadata } from '../../content/ipfs/dag/unixfs-node.ts'
 import { ApiError } from '../errors.ts'
-import { checked, linesOf } from './responses.ts'
-import type { ClientResponse } from './transport.ts'
+import { checked, linesOf } from './requests/responses.ts'
+import type { ClientResponse } from './requests/transport.ts'
 
 export interface ContentOptions extends AbortOptions {
   /**

@@ -5,9 +5,9 @@ import { formatGoTime } from '../../base/encoding/go/time.ts'
 import type { PinEdit } from '../../model/pin/editing.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { editingApi } from '../definitions/editing.ts'
-import type { SelectionRequest } from './query.ts'
-import { selectionQuery } from './query.ts'
-import { requestOf } from './route-call.ts'
+import type { SelectionRequest } from './requests/query.ts'
+import { selectionQuery } from './requests/query.ts'
+import { requestOf } from './requests/route-call.ts'
 
 export interface RemovedRequest extends Omit<SelectionRequest, 'after'> {
   /** Match the pins removed since this time in Unix ms, or within this duration, such as `1h`, by the peer's clock. */

@@ -16,7 +16,7 @@ import { recipientsHashesOf } from '../../content/versions/recipients.ts'
 import { versionId } from '../../content/versions/version-ids.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import type { PublishCallOptions } from './names.ts'
-import type { UploadEntries } from './upload.ts'
+import type { UploadEntries } from './requests/upload.ts'
 
 export interface MergeAccess {
   /** Returns a reader for the blocks of a version. It must have its own abort signal. */

@@ -6,7 +6,7 @@ import { namesApi } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
-import type { UploadEntries } from './upload.ts'
+import type { UploadEntries } from './requests/upload.ts'
 
 export const encryptionUnsupported = (cause: unknown): Error =>
   new ApiError(409, unsupportedEncryption, { cause, errorCode: 'encryption_unsupported' })

@@ -13,13 +13,13 @@ import { encryptedPrefix, namesApi } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
-import type { OnUpload } from './counted-body.ts'
 import type { JsonClient } from './json-client.ts'
 import { checkedSource, encryptionUnsupported } from './name-check.ts'
-import { newRequestId } from './request-id.ts'
-import { valueOf } from './responses.ts'
-import { decoded, requestOf } from './route-call.ts'
-import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from './upload.ts'
+import type { OnUpload } from './requests/counted-body.ts'
+import { newRequestId } from './requests/request-id.ts'
+import { valueOf } from './requests/responses.ts'
+import { decoded, requestOf } from './requests/route-call.ts'
+import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from './requests/upload.ts'
 
 export interface PublishCallOptions extends PublishOptions {
   /** Reports the progress of the upload. */

@@ -13,8 +13,8 @@ import { type ApiEvent, eventTypes, maxWaitingEvents, streamComments } from '../
 import { commentType, type SentEvent } from '../http/sse.ts'
 import { eventFromJson } from '../json/events.ts'
 import type { JsonClient } from './json-client.ts'
-import { eventsQuery, type EventsRequest } from './query.ts'
-import { newRequestId } from './request-id.ts'
+import { eventsQuery, type EventsRequest } from './requests/query.ts'
+import { newRequestId } from './requests/request-id.ts'
 
 /** An event, or the notice that a subscription receives every event from now on. */
 export type Notice = ApiEvent | { readonly type: 'subscribed' }

@@ -1,7 +1,7 @@
 /** Tests the invite token and the admin token in a peer's folder. */
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { beforeEach, expect, test } from 'vitest'
-import { shownToken } from '../../../node/commands/service/start.ts'
+import { shownToken } from '../../../node/commands/service/run/start.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { acceptingLocalTokens, localToken } from '../../../node/folder/local-tokens.ts'
 import { silentLogger } from '../../../src/base/component.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { pinQuery, selectionQuery } from '../../../src/api/client/query.ts'
+import { pinQuery, selectionQuery } from '../../../src/api/client/requests/query.ts'
 import { parseRange } from '../../../src/api/http/range.ts'
 import {
   choice,

@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { urlReach } from '../../../src/api/client/share-links.ts'
+import { urlReach } from '../../../src/api/client/url-reach.ts'
 import { dialedHost } from '../../../web/features/sharing/gateway-choice.ts'
 import { testPeer } from '../../contract/values.ts'
 

@@ -1,7 +1,7 @@
 /** Tests requests between tabs over a real BroadcastChannel and real Web Locks. */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Api } from '../../../src/api/api.ts'
-import type { ClientRequest } from '../../../src/api/client/transport.ts'
+import type { ClientRequest } from '../../../src/api/client/requests/transport.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'

@@ -3,7 +3,7 @@
  * every byte once and in order.
  */
 import { expect, it } from 'vitest'
-import type { ClientRequest, ClientResponse } from '../../../src/api/client/transport.ts'
+import type { ClientRequest, ClientResponse } from '../../../src/api/client/requests/transport.ts'
 import { LeaderGoneError } from '../../../web/errors.ts'
 import { resumable } from '../../../web/tabs/resumable.ts'
 

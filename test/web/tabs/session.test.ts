@@ -2,7 +2,7 @@
  * Tests leader election among tabs that may freeze, with real locks and channels and a mock peer that returns its name.
  */
 import { expect, it, onTestFinished } from 'vitest'
-import type { ClientRequest } from '../../../src/api/client/transport.ts'
+import type { ClientRequest } from '../../../src/api/client/requests/transport.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { silentLogger } from '../../../src/base/component.ts'
 import { SleepingTabError } from '../../../web/errors.ts'

@@ -1,6 +1,6 @@
 /** Tracks the private links and the served sites. They are not part of the pinset, so no pin event reports them. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
-import { type Site, siteOf } from '../../../src/api/client/share-links.ts'
+import { type Site, siteOf } from '../../../src/api/client/sharing/share-links.ts'
 import { sharingApi, type SharingInfo } from '../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import { fileKey, type Shareable } from '../../../src/features/sharing/titles.ts'

@@ -1,8 +1,8 @@
 /** URLs from which the browser itself loads the content of a remote peer, for players, frames and downloads. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { JsonClient } from '../../../src/api/client/json-client.ts'
-import { requestOf } from '../../../src/api/client/route-call.ts'
-import { webTransport } from '../../../src/api/client/transport.ts'
+import { requestOf } from '../../../src/api/client/requests/route-call.ts'
+import { webTransport } from '../../../src/api/client/requests/transport.ts'
 import { downloadsApi } from '../../../src/api/definitions/downloads.ts'
 import { percentEncode } from '../../../src/base/encoding/file-names.ts'
 import type { Login } from './saved-settings.ts'

@@ -1,4 +1,4 @@
-import { decoded } from '../../../src/api/client/route-call.ts'
+import { decoded } from '../../../src/api/client/requests/route-call.ts'
 import { hasStatus } from '../../../src/api/errors.ts'
 import type { Codec } from '../../../src/base/encoding/json-codec.ts'
 import type { Session } from './session.ts'

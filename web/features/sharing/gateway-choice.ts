@@ -1,6 +1,7 @@
 /** Chooses the gateway whose address a tab puts into links. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { canShare, urlReach } from '../../../src/api/client/share-links.ts'
+import { canShare } from '../../../src/api/client/sharing/share-links.ts'
+import { urlReach } from '../../../src/api/client/url-reach.ts'
 import type { SharingInfo } from '../../../src/api/definitions/sharing.ts'
 import { isRelayed, isWebRtc } from '../../../src/network/transport/addresses.ts'
 import type { Preference } from '../server-finder.ts'

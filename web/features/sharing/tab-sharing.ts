@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { notInTabsError } from '../../../src/api/api.ts'
-import { noGateway } from '../../../src/api/client/share-links.ts'
+import { noGateway } from '../../../src/api/client/sharing/share-links.ts'
 import { editingApi } from '../../../src/api/definitions/editing.ts'
 import { linksApi } from '../../../src/api/definitions/links.ts'
 import { sharingApi, type SharingInfo } from '../../../src/api/definitions/sharing.ts'

@@ -2,7 +2,7 @@
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { type DirectoryEntry, entryName } from '../../../../src/api/client/content.ts'
-import { selectionQuery } from '../../../../src/api/client/query.ts'
+import { selectionQuery } from '../../../../src/api/client/requests/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
 import { carOf } from '../../../../src/api/routes/content-formats.ts'
 import { stringifyGo } from '../../../../src/base/encoding/go/json.ts'

@@ -1,8 +1,8 @@
 /** Connects backup and restore to the REST API of a peer. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type { JsonClient } from '../../../../src/api/client/json-client.ts'
-import { valueOf } from '../../../../src/api/client/responses.ts'
-import { decoded, requestOf } from '../../../../src/api/client/route-call.ts'
+import { valueOf } from '../../../../src/api/client/requests/responses.ts'
+import { decoded, requestOf } from '../../../../src/api/client/requests/route-call.ts'
 import { backupApi, maxBlocks } from '../../../../src/api/definitions/backup.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { ApiError, hasStatus } from '../../../../src/api/errors.ts'

@@ -1,5 +1,5 @@
 /** `pinswarm restore`. */
-import { selectionQuery } from '../../../../src/api/client/query.ts'
+import { selectionQuery } from '../../../../src/api/client/requests/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { versionOf } from '../../../../src/content/versions/record.ts'

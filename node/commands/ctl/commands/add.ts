@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl add`. */
 import { CID } from 'multiformats/cid'
-import type { AddRequest } from '../../../../src/api/client/query.ts'
+import type { AddRequest } from '../../../../src/api/client/requests/query.ts'
 import { hasOwnPin } from '../../../../src/api/client/wait.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'

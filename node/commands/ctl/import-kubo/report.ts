@@ -1,5 +1,5 @@
 /** Prints the result of an import and the next steps, and throws if the import is incomplete. */
-import { networkNotes } from '../../../../src/api/client/share-links.ts'
+import { networkNotes } from '../../../../src/api/client/sharing/share-links.ts'
 import { isConclusive } from '../../../../src/api/client/verdict.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { join } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { markPublic } from '../../../../src/api/client/public-sharing.ts'
+import { markPublic } from '../../../../src/api/client/sharing/public-sharing.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { metricFromJson } from '../../../../src/api/json/metric.ts'

@@ -1,5 +1,5 @@
 /** Finds the URL of a published name that is shared publicly, and the reasons why that URL may not work. */
-import { linkNotes, shareLink, siteOf } from '../../../../src/api/client/share-links.ts'
+import { linkNotes, shareLink, siteOf } from '../../../../src/api/client/sharing/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionPrefix } from '../../../../src/content/versions/syntax.ts'

@@ -1,6 +1,6 @@
 /** Lists pins as users know them: without the parts of sharded files, and with one entry for each published name. */
 import { absent } from '../../../../src/api/client/many.ts'
-import type { SelectionRequest } from '../../../../src/api/client/query.ts'
+import type { SelectionRequest } from '../../../../src/api/client/requests/query.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { stateOf } from '../../../../src/content/versions/history.ts'

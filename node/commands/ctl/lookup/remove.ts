@@ -1,7 +1,7 @@
 /** Removes published names, for `name rm` and `pin rm`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { recordStays } from '../../../../src/api/client/share-links.ts'
+import { recordStays } from '../../../../src/api/client/sharing/share-links.ts'
 import { versionJson } from '../../../../src/api/definitions/names.ts'
 import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'

@@ -3,7 +3,7 @@
  * publish request that got no response.
  */
 import { nameCalls, type PublishCallOptions } from '../../../../src/api/client/names.ts'
-import type { UploadEntries } from '../../../../src/api/client/upload.ts'
+import type { UploadEntries } from '../../../../src/api/client/requests/upload.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { backoffTime } from '../../../../src/base/async/backoff.ts'
 import { systemClock } from '../../../../src/base/component.ts'

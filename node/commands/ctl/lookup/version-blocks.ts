@@ -4,7 +4,7 @@
  */
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
-import { requestOf } from '../../../../src/api/client/route-call.ts'
+import { requestOf } from '../../../../src/api/client/requests/route-call.ts'
 import { nameContentApi } from '../../../../src/api/definitions/name-content.ts'
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { Semaphore } from '../../../../src/base/async/semaphore.ts'

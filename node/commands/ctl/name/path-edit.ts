@@ -1,5 +1,5 @@
 /** Publishes a change to some paths of a name, for `name put`, `name mv` and `name rm --path`. */
-import type { UploadEntries } from '../../../../src/api/client/upload.ts'
+import type { UploadEntries } from '../../../../src/api/client/requests/upload.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'

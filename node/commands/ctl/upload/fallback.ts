@@ -4,7 +4,7 @@
  * always replaces the expiry.
  */
 import type { CID } from 'multiformats/cid'
-import type { AddRequest } from '../../../../src/api/client/query.ts'
+import type { AddRequest } from '../../../../src/api/client/requests/query.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { CarImport } from '../../../../src/content/adder/car-import.ts'

@@ -1,5 +1,5 @@
 /** Local Network Access: browsers ask the user before a public page reaches a loopback or private address. */
-import { urlReach } from '../share-links.ts'
+import { urlReach } from '../url-reach.ts'
 
 /** The browser has refused a request to a local address. Its `name` stays `TypeError`, as for every network error. */
 export class LocalNetworkAccessError extends TypeError {}

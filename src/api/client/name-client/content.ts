@@ -3,8 +3,8 @@ import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import type { NameSource, PathMove } from '../../../content/versions/names.ts'
 import { type AddInput, entriesOf, singleRootOf } from '../add-input.ts'
+import type { UploadEntries } from '../requests/upload.ts'
 import { withStreams } from '../streams/upload-streams.ts'
-import type { UploadEntries } from '../upload.ts'
 
 /**
  * The content of a new version.

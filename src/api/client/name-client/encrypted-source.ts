@@ -7,7 +7,7 @@ import type { Content, UploadEntry } from '../../multipart/writer.ts'
 import { sizeOf } from '../add-input.ts'
 import { blobOf } from '../media/blobs.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
-import { checkReadable, DerivedContent, type UploadEntries } from '../upload.ts'
+import { checkReadable, DerivedContent, type UploadEntries } from '../requests/upload.ts'
 
 /** The options of `NameClient.publish`. */
 export interface NamePublishOptions extends PublishCallOptions {

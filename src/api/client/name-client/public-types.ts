@@ -18,7 +18,7 @@ export type {
   VersionRecord
 } from '../../../content/versions/names.ts'
 export type { PublishCallOptions } from '../names.ts'
-export type { UploadEntries } from '../upload.ts'
+export type { UploadEntries } from '../requests/upload.ts'
 export type { NameContent } from './content.ts'
 export type { NamePublishOptions } from './encrypted-source.ts'
 export type { NameClient } from './name-client.ts'

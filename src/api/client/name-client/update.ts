@@ -13,7 +13,7 @@ import {
 } from '../../../content/versions/names.ts'
 import { ApiError } from '../../errors.ts'
 import type { NameCalls } from '../names.ts'
-import { newRequestId } from '../request-id.ts'
+import { newRequestId } from '../requests/request-id.ts'
 import { isStreamFailure } from '../streams/upload-streams.ts'
 import { type NameContent, withSource } from './content.ts'
 import type { NamePublishOptions, SourcePublisher } from './encrypted-source.ts'

@@ -2,7 +2,7 @@
 import { onAbort } from '../../../base/async/signals.ts'
 import type { AbortOptions } from '../../../base/component.ts'
 import type { UploadEntry } from '../../multipart/writer.ts'
-import type { UploadEntries } from '../upload.ts'
+import type { UploadEntries } from '../requests/upload.ts'
 import { InputStream, isAsyncReadable, type Readable } from './input-stream.ts'
 
 /** A part of a file. A string is stored as UTF-8. */

@@ -180,9 +180,9 @@ describe('a daemon', () => {
   test('cites the source file and line of a log message', async () => {
     const daemon = launch(await makePeer('alpha'))
     await waitForLog(daemon, ready)
-    const source = await readFile(join(root, 'node/commands/service/run-peer.ts'), 'utf8')
+    const source = await readFile(join(root, 'node/commands/service/run/run-peer.ts'), 'utf8')
     const line = source.split('\n').findIndex((text) => text.includes('Initializing.')) + 1
-    expect(daemon.log()).toContain(`\tservice/run-peer.ts:${line}\tInitializing.`)
+    expect(daemon.log()).toContain(`\trun/run-peer.ts:${line}\tInitializing.`)
   })
 
   test('writes the peerstore on shutdown and uses it to reconnect after a restart', async () => {

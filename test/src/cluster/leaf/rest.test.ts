@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { createLocalApi } from '../../../../src/api/api.ts'
 import { ClusterClient } from '../../../../src/api/client.ts'
-import { localTransport } from '../../../../src/api/client/transport.ts'
+import { localTransport } from '../../../../src/api/client/requests/transport.ts'
 import type { ApiRequest } from '../../../../src/api/http/response.ts'
 import { serveAwake } from '../../../../src/api/waking.ts'
 import { pinWith } from '../../../../src/model/pin/pin.ts'

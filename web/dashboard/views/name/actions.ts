@@ -1,6 +1,6 @@
 /** The actions on the page of a name. Each asks for confirmation where needed, and reports its outcome. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { relatedLinks } from '../../../../src/api/client/related-links.ts'
+import { relatedLinks } from '../../../../src/api/client/sharing/related-links.ts'
 import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
 import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'

@@ -1,7 +1,7 @@
 /** Links to a shared website, or says why its host does not serve it. */
 import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { siteOf } from '../../../../src/api/client/share-links.ts'
+import { siteOf } from '../../../../src/api/client/sharing/share-links.ts'
 import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'

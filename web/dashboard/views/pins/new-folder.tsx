@@ -1,7 +1,7 @@
 /** The dialog that creates an editable folder, which is an unshared name whose content is an empty folder. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { newRequestId } from '../../../../src/api/client/request-id.ts'
+import { newRequestId } from '../../../../src/api/client/requests/request-id.ts'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { hrefOfName } from '../../content/location.ts'
 import { publishChange } from '../../name-changes.ts'

@@ -2,16 +2,15 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { relatedLinks, unsearchedNotes } from '../../../../src/api/client/related-links.ts'
+import { relatedLinks, unsearchedNotes } from '../../../../src/api/client/sharing/related-links.ts'
 import {
   canShare,
   exposureNotes,
   gatewayAudience,
   gatewayContent,
-  isLoopbackUrl,
-  linkNotes,
-  urlReach
-} from '../../../../src/api/client/share-links.ts'
+  linkNotes
+} from '../../../../src/api/client/sharing/share-links.ts'
+import { isLoopbackUrl, urlReach } from '../../../../src/api/client/url-reach.ts'
 import { gatewayApi } from '../../../../src/api/definitions/gateway.ts'
 import { hasStatus } from '../../../../src/api/errors.ts'
 import { errorText } from '../../../../src/base/component.ts'

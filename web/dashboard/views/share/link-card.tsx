@@ -1,6 +1,6 @@
 /** Shows a link, with a QR code for phones and a button that copies it. */
 import type { ComponentChildren, JSX } from 'preact'
-import { isLoopbackUrl } from '../../../../src/api/client/share-links.ts'
+import { isLoopbackUrl } from '../../../../src/api/client/url-reach.ts'
 import { CopyButton } from '../../ui/index.ts'
 import { QrCode } from '../invite/qr-code.tsx'
 

@@ -1,7 +1,7 @@
 /** The part of the Share dialog that makes a whole pin public, and private again. */
 import type { JSX } from 'preact'
-import { makePrivate, makePublic } from '../../../../src/api/client/public-sharing.ts'
-import { announceSummary, canShare, shareLink } from '../../../../src/api/client/share-links.ts'
+import { makePrivate, makePublic } from '../../../../src/api/client/sharing/public-sharing.ts'
+import { announceSummary, canShare, shareLink } from '../../../../src/api/client/sharing/share-links.ts'
 import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'

@@ -1,8 +1,8 @@
 /** Loads what the Share dialog shows. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { type RelatedLink, searchRequest } from '../../../../src/api/client/related-links.ts'
-import { uncheckedNotes } from '../../../../src/api/client/share-links.ts'
+import { type RelatedLink, searchRequest } from '../../../../src/api/client/sharing/related-links.ts'
+import { uncheckedNotes } from '../../../../src/api/client/sharing/share-links.ts'
 import { gatewayApi, type GatewayState } from '../../../../src/api/definitions/gateway.ts'
 import { type LinkInfo, linksApi, type SharedParents } from '../../../../src/api/definitions/links.ts'
 import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'

@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl peers rm`. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
-import { decoded } from '../../../../../src/api/client/route-call.ts'
+import { decoded } from '../../../../../src/api/client/requests/route-call.ts'
 import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
 import { drainJson, peersApi } from '../../../../../src/api/definitions/peers.ts'
 import { every, systemClock } from '../../../../../src/base/component.ts'

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-ctl pin set`. */
-import type { SelectionRequest } from '../../../../../src/api/client/query.ts'
+import type { SelectionRequest } from '../../../../../src/api/client/requests/query.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'

@@ -1,19 +1,19 @@
 /** Ends public and private links, and checks that nothing else keeps the content shared. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
-import { makePrivate } from '../../../../../src/api/client/public-sharing.ts'
+import { makePrivate } from '../../../../../src/api/client/sharing/public-sharing.ts'
 import {
   type RelatedLink,
   relatedLinks,
   searchRequest,
   unsearchedNotes
-} from '../../../../../src/api/client/related-links.ts'
+} from '../../../../../src/api/client/sharing/related-links.ts'
 import {
   exposureNotes,
   recordStays,
   revocationNotes,
   uncheckedNotes,
   unshareNotes
-} from '../../../../../src/api/client/share-links.ts'
+} from '../../../../../src/api/client/sharing/share-links.ts'
 import { type LinkInfo, linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'

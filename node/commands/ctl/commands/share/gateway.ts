@@ -1,6 +1,6 @@
 /** Turns the gateway on and off for `share`. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
-import { gatewayAudience, gatewayContent } from '../../../../../src/api/client/share-links.ts'
+import { gatewayAudience, gatewayContent } from '../../../../../src/api/client/sharing/share-links.ts'
 import { gatewayApi } from '../../../../../src/api/definitions/gateway.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import type { CtlContext } from '../../command.ts'

@@ -1,6 +1,6 @@
 /** The IPNS addresses of published names, for `share`, `unshare` and the commands that publish. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
-import { recordStays } from '../../../../../src/api/client/share-links.ts'
+import { recordStays } from '../../../../../src/api/client/sharing/share-links.ts'
 import { type IpnsAddress, ipnsApi } from '../../../../../src/api/definitions/ipns.ts'
 import { peersApi } from '../../../../../src/api/definitions/peers.ts'
 import { sharingApi, type SharingInfo } from '../../../../../src/api/definitions/sharing.ts'

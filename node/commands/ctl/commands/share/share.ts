@@ -2,17 +2,17 @@
 import encodeQR from 'qr'
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../../src/api/client/names.ts'
-import { makePublic, SharingRefusedError } from '../../../../../src/api/client/public-sharing.ts'
+import { makePublic, SharingRefusedError } from '../../../../../src/api/client/sharing/public-sharing.ts'
 import {
   canShare,
   creatorText,
   exposureNotes,
-  isLoopbackUrl,
   linkNotes,
   networkNotes,
   privateLinkNotes,
   shareLink
-} from '../../../../../src/api/client/share-links.ts'
+} from '../../../../../src/api/client/sharing/share-links.ts'
+import { isLoopbackUrl } from '../../../../../src/api/client/url-reach.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { formatCount, plural } from '../../../../../src/base/encoding/counts.ts'

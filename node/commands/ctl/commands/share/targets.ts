@@ -2,7 +2,7 @@
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { absent } from '../../../../../src/api/client/many.ts'
 import { nameCalls } from '../../../../../src/api/client/names.ts'
-import { SharingRefusedError } from '../../../../../src/api/client/public-sharing.ts'
+import { SharingRefusedError } from '../../../../../src/api/client/sharing/public-sharing.ts'
 import type { LinkInfo } from '../../../../../src/api/definitions/links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'

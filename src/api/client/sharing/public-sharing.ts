@@ -1,0 +1,114 @@
+/** Makes a pin or a name public, and private again. */
+import type { AbortOptions } from '../../../base/component.ts'
+import { asObject, asText } from '../../../base/encoding/go/json.ts'
+import { nameNotFound } from '../../../content/versions/names.ts'
+import type { Shareable } from '../../../features/sharing/titles.ts'
+import { publishedName, shareableOf } from '../../../features/sharing/titles.ts'
+import type { Identifier } from '../../../model/pin/pin.ts'
+import { shareKey } from '../../../model/pin/sharing.ts'
+import { sharingApi } from '../../definitions/sharing.ts'
+import { ApiError } from '../../errors.ts'
+import { clientOf } from '../client-of.ts'
+import type { JsonClient } from '../json-client.ts'
+import { absent } from '../many.ts'
+import { nameCalls } from '../names.ts'
+import { canShare, noGateway, shareLink } from './share-links.ts'
+
+/** The CID of a pin, or a published name. If an object has both, like a pin, its `cid` counts. */
+export type ShareTarget = Identifier | { readonly cid: Identifier } | { readonly name: string }
+
+/** Thrown when the sharing of one pin cannot be changed. Other pins of the same command may still succeed. */
+export class SharingRefusedError extends Error {
+  override name = 'SharingRefusedError'
+}
+
+interface UnshareOptions extends AbortOptions {
+  /** Receives the names of the servers that have not confirmed the unshare. */
+  readonly onUnconfirmed?: ((servers: readonly string[]) => void) | undefined
+}
+
+/**
+ * Sets the metadata key that marks a pin as shared, or removes it if `value` is null. Returns true if the pin changed.
+ */
+async function mark (
+  client: JsonClient,
+  cid: string,
+  value: string | null,
+  { onUnconfirmed, ...options }: UnshareOptions
+): Promise<boolean> {
+  let isChanged = false
+  for await (
+    const { outcome, error, unconfirmed } of client.pinSet([cid], { metadata: { [shareKey]: value } }, options)
+  ) {
+    if (outcome === 'failed') throw new SharingRefusedError(asText(error, 'error'))
+    isChanged = outcome === 'changed'
+    if (Array.isArray(unconfirmed)) onUnconfirmed?.(unconfirmed.map(String))
+  }
+  return isChanged
+}
+
+/** Marks a pin as shared. The pin must not be a version of a name. */
+export async function markPublic (client: JsonClient, cid: string, options: AbortOptions): Promise<void> {
+  await mark(client, cid, cid, options)
+}
+
+/**
+ * Shares a pin or a name, and returns the CID that became public. An existing version cannot be marked as shared, so
+ * the content of a name is published again as a new, shared version.
+ */
+export async function makePublic (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<string> {
+  const [name, names] = [publishedName(pin), nameCalls(client)]
+  const state = name === undefined ? undefined : await names.get(name, options)
+  if (state === undefined) {
+    await markPublic(client, pin.cid, options)
+    return pin.cid
+  }
+  const { current: { cid, content }, conflicts } = state
+  if (cid !== pin.cid) throw new SharingRefusedError('only the current version can be public. Use a private link')
+  if (conflicts.length > 0) throw new SharingRefusedError('this name has conflicts. Publish the right version first')
+  await names.publish(
+    state.name,
+    { kind: 'path', path: `/ipfs/${content}` },
+    { ...options, share: true, replaces: [cid] }
+  )
+  return content
+}
+
+/** Stops sharing a pin or a name. Returns false if it was not shared. */
+export async function makePrivate (client: JsonClient, pin: Shareable, options: UnshareOptions = {}): Promise<boolean> {
+  const name = publishedName(pin)
+  if (name === undefined) return await mark(client, pin.cid, null, options)
+  const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
+  options.onUnconfirmed?.(versions[0]?.unconfirmed ?? [])
+  // If the pin is still marked as shared, remove the mark directly. `unshare` does not remove it if the pin has no
+  // valid version record, or if the peer runs a release that does not support names.
+  const { metadata } = await client.allocation(pin.cid, options).catch(absent) ?? {}
+  const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
+  return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0
+}
+
+const hasCid = (target: ShareTarget): target is { readonly cid: Identifier } =>
+  typeof target === 'object' && 'cid' in target
+const hasName = (target: ShareTarget): target is { readonly name: string } =>
+  typeof target === 'object' && 'name' in target
+
+async function pinOf (client: JsonClient, target: ShareTarget, options: AbortOptions): Promise<Shareable> {
+  const given = hasCid(target) ? target.cid.toString() : target
+  if (!hasName(given)) {
+    return { cid: given.toString(), name: asText((await client.allocation(given, options))['name'], 'name') }
+  }
+  const state = await nameCalls(client).get(given.name, options)
+  if (state === undefined) throw nameNotFound(given.name)
+  return shareableOf(state.current)
+}
+
+/** Makes a pin or a name public, and returns its link. Changes nothing if the public would have no way to get it. */
+export async function share (client: JsonClient, target: ShareTarget, options: AbortOptions = {}): Promise<string> {
+  const info = await clientOf(sharingApi, client, options).sharing()
+  if (!canShare(info)) throw new ApiError(409, noGateway, { errorCode: 'conflict' })
+  const pin = await pinOf(client, target, options)
+  return shareLink(info, { name: pin.name, cid: await makePublic(client, pin, options) })
+}
+
+export const unshare = async (client: JsonClient, target: ShareTarget, options: AbortOptions = {}): Promise<boolean> =>
+  await makePrivate(client, await pinOf(client, target, options), options)

@@ -1,0 +1,264 @@
+/** Tests the filters and paging of the Pinning Service API against a simple reference model. */
+import fc from 'fast-check'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import * as Digest from 'multiformats/hashes/digest'
+import { expect, test } from 'vitest'
+import { globalPinInfoToJson } from '../../../../src/api/json/status.ts'
+import { createdOf, parseCreated } from '../../../../src/api/pinsvc/created.ts'
+import { Newest } from '../../../../src/api/pinsvc/newest.ts'
+import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
+import { encodeJson } from '../../../../src/base/encoding/go/json.ts'
+import type { GlobalPinInfo } from '../../../../src/model/pin/pin-info.ts'
+import type { TrackerStatus } from '../../../../src/model/pin/status.ts'
+import { matchesFilter } from '../../../../src/model/pin/status.ts'
+import { alpha, beta, MemoryCluster } from '../memory-cluster.ts'
+
+const begin = Date.parse('2026-11-25T12:00:00Z')
+const cidOf = (index: number): CID =>
+  CID.createV1(raw.code, Digest.create(0x12, Uint8Array.from({ length: 32 }, (_, at) => index >> 8 * (at % 4) & 0xff)))
+
+interface PinSpec {
+  readonly second: number
+  readonly name: string
+  readonly app: string
+  readonly alpha: TrackerStatus
+  readonly beta: TrackerStatus
+}
+interface PinStatus {
+  readonly requestid: string
+  readonly status: string
+  readonly created: string
+  readonly pin: { readonly name?: string, readonly meta?: { readonly app?: string } }
+}
+interface Results {
+  readonly count: number
+  readonly results: readonly PinStatus[]
+}
+
+const trackerStatus = fc.constantFrom<TrackerStatus>(
+  'pinned',
+  'pinning',
+  'pin_queued',
+  'pin_error',
+  'unpinned',
+  'remote',
+  'unexpectedly_unpinned',
+  'cluster_error'
+)
+const pins = fc.array(
+  fc.record({
+    second: fc.nat(3),
+    name: fc.constantFrom('', 'Anna', 'anna', 'Hannah', 'Bert'),
+    app: fc.constantFrom('', 'x', 'y'),
+    alpha: trackerStatus,
+    beta: trackerStatus
+  }),
+  { maxLength: 40 }
+)
+
+const infoOf = (given: PinSpec, index: number): GlobalPinInfo => {
+  const short = (status: TrackerStatus) => ({
+    peerName: '',
+    ipfsAddresses: [],
+    status,
+    timestamp: begin,
+    error: '',
+    attemptCount: 0,
+    priorityPin: false
+  })
+  return {
+    cid: cidOf(index),
+    name: given.name,
+    allocations: [],
+    origins: [],
+    created: begin + given.second * 1000,
+    metadata: given.app === '' ? {} : { app: given.app },
+    peerMap: new Map([[alpha.toString(), short(given.alpha)], [beta.toString(), short(given.beta)]])
+  }
+}
+
+/**
+ * Creates an API that serves the given pin statuses, and returns a function that calls `GET /pins` on it. Like a real
+ * tracker, the mock omits statuses that do not match the filter.
+ */
+function createLister (infos: readonly GlobalPinInfo[]) {
+  const cluster = new MemoryCluster()
+  cluster.statusLines = async function* (filter) {
+    for (const info of infos) {
+      const peers = [...info.peerMap].filter(([, { status }]) => matchesFilter(status, filter))
+      if (peers.length > 0) yield [encodeJson(globalPinInfoToJson({ ...info, peerMap: new Map(peers) }))]
+    }
+  }
+  cluster.status = async (cid) =>
+    infos.find((info) => info.cid.equals(cid))
+      ?? {
+        cid,
+        name: '',
+        allocations: [],
+        origins: [],
+        created: begin,
+        metadata: {},
+        peerMap: new Map([[alpha.toString(), {
+          peerName: '',
+          ipfsAddresses: [],
+          status: 'unpinned',
+          timestamp: begin,
+          error: '',
+          attemptCount: 0,
+          priorityPin: false
+        }]])
+      }
+  const api = createPinsvcApi(cluster)
+  return async (query: Readonly<Record<string, string>>): Promise<Results> => {
+    const { response } = await api.fetch({
+      method: 'GET',
+      url: `http://x/pins?${new URLSearchParams(query).toString()}`,
+      headers: new Headers(),
+      body: null,
+      signal: new AbortController().signal
+    })
+    expect(response.status).toBe(200)
+    return await response.json() as Results
+  }
+}
+
+const statusOf = ({ alpha: one, beta: two }: PinSpec): string | undefined => {
+  const has = (...words: readonly TrackerStatus[]): boolean => words.some((each) => each === one || each === two)
+  return has('pin_error', 'cluster_error')
+    ? 'failed'
+    : has('pin_queued', 'unexpectedly_unpinned')
+    ? 'queued'
+    : has('pinning')
+    ? 'pinning'
+    : has('pinned')
+    ? 'pinned'
+    : undefined
+}
+
+const query = fc.record(
+  {
+    name: fc.constantFrom('anna', 'Anna', 'NN'),
+    match: fc.constantFrom('exact', 'iexact', 'partial', 'ipartial', 'nonsense'),
+    status: fc.subarray(['queued', 'pinning', 'pinned', 'failed'], { minLength: 1 }).map((list) => list.join()),
+    before: fc.nat(4).map((second) => new Date(begin + second * 1000 - 500).toISOString()),
+    after: fc.nat(4).map((second) => new Date(begin + second * 1000 - 500).toISOString()),
+    limit: fc.nat(12).map(String),
+    meta: fc.constantFrom('{}', '{"app":"x"}', '{"app":""}'),
+    cid: fc.array(fc.nat(45).map((index) => cidOf(index).toString()), { minLength: 1, maxLength: 8 }).map((list) =>
+      list.join()
+    )
+  },
+  { requiredKeys: [] }
+)
+
+const matchesName = (name: string, wanted: string, match: string | undefined): boolean => {
+  switch (match) {
+    case 'iexact':
+      return name.toLowerCase() === wanted.toLowerCase()
+    case 'partial':
+      return name.includes(wanted)
+    case 'ipartial':
+      return name.toLowerCase().includes(wanted.toLowerCase())
+    default:
+      return name === wanted
+  }
+}
+
+test('lists the matching pins newest first, with their total count', async () => {
+  await fc.assert(
+    fc.asyncProperty(pins, query, async (given, params) => {
+      const wanted = given.map((pin, index) => ({
+        ...pin,
+        requestid: cidOf(index).toString(),
+        created: createdOf(new Date(begin + pin.second * 1000).toISOString(), cidOf(index).toString()),
+        status: statusOf(pin)
+      }))
+        .filter(({ requestid, name, app, created, status }) =>
+          status !== undefined
+          && (params.status === undefined || params.status.split(',').includes(status))
+          && (params.name === undefined || matchesName(name, params.name, params.match))
+          && (params.before === undefined || Date.parse(created) < Date.parse(params.before))
+          && (params.after === undefined || Date.parse(created) >= Date.parse(params.after))
+          && (params.cid === undefined || params.cid.split(',').includes(requestid))
+          && (params.meta === undefined || params.meta === '{}' || (params.meta === '{"app":"x"}' && app === 'x'))
+        )
+        .toSorted((a, b) => a.created > b.created ? -1 : 1)
+      const { count, results } = await createLister(given.map(infoOf))(params)
+      const limit = Number(params.limit ?? 10)
+      expect(count).toBe(wanted.length)
+      expect(results.map(({ requestid, status, created }) => ({ requestid, status, created }))).toEqual(
+        wanted.slice(0, results.length).map(({ requestid, status, created }) => ({ requestid, status, created }))
+      )
+      // A page may have fewer results than the limit only if a full page would split pins created in the same
+      // millisecond.
+      if (results.length < Math.min(limit, wanted.length)) {
+        expect(wanted[limit]?.created.slice(0, 23)).toBe(wanted[limit - 1]?.created.slice(0, 23))
+      }
+    }),
+    {
+      numRuns: 300,
+      examples: [[[{ second: 0, name: 'Hannah', app: '', alpha: 'pinned', beta: 'pinned' }], { match: 'iexact' }]]
+    }
+  )
+})
+
+test('returns every pin exactly once when paging with nanosecond or millisecond times', async () => {
+  await fc.assert(
+    fc.asyncProperty(
+      fc.integer({ min: 0, max: 250 }),
+      fc.nat(1),
+      fc.integer({ min: 8, max: 50 }),
+      fc.boolean(),
+      async (many, seconds, limit, isCoarse) => {
+        const list = createLister(
+          Array.from(
+            { length: many },
+            (_, index) =>
+              infoOf({ second: index % (seconds + 1), name: '', app: '', alpha: 'pinned', beta: 'remote' }, index)
+          )
+        )
+        const seen: string[] = []
+        let before: string | undefined
+        for (;;) {
+          const { count, results } = await list({ limit: String(limit), ...before === undefined ? {} : { before } })
+          expect(count).toBe(many - seen.length)
+          expect(results.length).toBeLessThanOrEqual(limit)
+          seen.push(...results.map(({ requestid }) => requestid))
+          if (results.length === count) {
+            break
+          }
+          const last = results.at(-1)?.created ?? ''
+          before = isCoarse ? new Date(last).toISOString() : last
+        }
+        expect(new Set(seen).size).toBe(many)
+        expect(seen).toHaveLength(many)
+      }
+    ),
+    { numRuns: 30 }
+  )
+})
+
+test('normalizes client timestamps of any zone and precision', () => {
+  expect(parseCreated('2026-11-25T13:00:00.5+01:00')).toBe('2026-11-25T12:00:00.500000000Z')
+  expect(parseCreated('2026-11-25T12:00:00Z')).toBe('2026-11-25T12:00:00.000000000Z')
+  expect(parseCreated('2026-11-25T12:00:00.1234567891Z')).toBe('2026-11-25T12:00:00.123456789Z')
+  for (const wrong of ['', '2026-11-25', '2026-11-25T12:00:00', '2026-02-30T12:00:00Z', 'x'.repeat(10_000)]) {
+    expect(() => parseCreated(wrong)).toThrow('not an RFC 3339 time')
+  }
+})
+
+test('does not split entries with the same timestamp across pages, unless they do not fit on one page', () => {
+  const page = (limit: number, ...fractions: readonly string[]): string[] => {
+    const newest = new Newest(limit)
+    for (const fraction of fractions) newest.add({ created: `2026-11-25T12:00:00.${fraction}Z`, key: fraction })
+    expect(newest.count).toBe(fractions.length)
+    return newest.page().map(({ key }) => key)
+  }
+  expect(page(2, '100000000', '300000000', '200000000')).toEqual(['300000000', '200000000'])
+  expect(page(2, '300000000', '200000001', '200000000')).toEqual(['300000000'])
+  expect(page(2, '200000002', '200000001', '200000000')).toEqual(['200000002', '200000001'])
+  expect(page(3, '200000002', '200000001', '200000001', '200000001')).toEqual(['200000002'])
+  expect(page(1, '200000001', '200000001')).toEqual(['200000001'])
+  expect(page(0, '200000001')).toEqual([])
+})
