@@ -30,6 +30,23 @@ const diskFailures: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT
 /** The errors while writing a file that concern only that file. FAT32 reports EFBIG at 4 GiB. */
 const fileFailures: ReadonlySet<string | undefined> = new Set(['ENAMETOOLONG', 'EFBIG'])
 
+/** The steps that decide what happens to the existing local entries. */
+type UpdateSteps = Omit<Updater, 'deviations' | 'extras' | 'receivedBytes'>
+
+/** The updater of a plain `get`. It compares nothing, and writes every entry. */
+const overwriter: UpdateSteps = {
+  existing: 'replace',
+  isDurable: false,
+  compare: async (entry) => entry,
+  openFolder: async (_entry, _stored, create) => await create(),
+  attempt: async (_entry, step) => await step(),
+  commit: async (_entry, _partial, add) => await add(),
+  counted: (content) => content,
+  sync: async () => {},
+  needsMetadata: () => true,
+  requireRealFolder: () => {}
+}
+
 export interface DownloadOptions extends ContentOptions {
   readonly signal: AbortSignal
   readonly decrypt?: Decrypt | undefined
@@ -37,8 +54,8 @@ export interface DownloadOptions extends ContentOptions {
   readonly byPath?: boolean
   /** The stored name of the root. If it is given, the root is saved in the folder at `path`, like any other entry. */
   readonly name?: string | undefined
-  /** Updates the entries that exist at `path`, and writes durably. It cannot be combined with `name`. */
-  readonly updater?: Updater | undefined
+  /** Handles the entries that exist at `path`. It cannot be combined with `name`. By default, they are overwritten. */
+  readonly updater?: UpdateSteps
   /** Receives the entries that are written. */
   readonly base?: DownloadBase | undefined
   /** @default process.platform */
@@ -51,6 +68,7 @@ const shown = ({ relative, name }: Entry): string => relative || name
 class Download {
   readonly #from: Pick<ContentSource, 'node'>
   readonly #options: DownloadOptions
+  readonly #updater: UpdateSteps
   readonly #platform: NodeJS.Platform
   /** The first failure aborts the other downloads. */
   readonly #failed = new AbortController()
@@ -62,13 +80,14 @@ class Download {
   constructor (from: Pick<ContentSource, 'node'>, options: DownloadOptions) {
     this.#from = from
     this.#options = options
+    this.#updater = options.updater ?? overwriter
     this.#platform = options.platform ?? process.platform
     abortWith(this.#failed, options.signal)
   }
 
   async run (source: string, path: string): Promise<readonly Deviation[]> {
     const { signal } = this.#failed
-    const { name, timeout, updater } = this.#options
+    const { name, timeout } = this.#options
     // The caller's timeout applies only to the request for the root. Requests for the entries below the root are limited
     // only by the peer's own timeout.
     const unread = new AbortController()
@@ -85,7 +104,7 @@ class Download {
       hasWindowsModes: false
     }
     // An update compares a single file first, and requests it again if it differs.
-    const isCompared = updater !== undefined && root.kind !== 'directory'
+    const isCompared = this.#updater.existing === 'reuse' && root.kind !== 'directory'
     if (isCompared) unread.abort()
     await forEachConcurrently(isCompared ? [entry] : this.#filesOf(root, entry), concurrentFiles, async (file) => {
       await this.#fetch(file).catch((error: unknown) => this.#failed.abort(error))
@@ -94,19 +113,19 @@ class Download {
     this.#key.requireAccepted()
     // Create symlinks last, so that nothing is written through them.
     for (const [each, link] of this.#links) await this.#writeLink(link, each)
-    await updater?.sync()
+    await this.#updater.sync()
     // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
     // children before parents, because a parent's mode may deny access to them.
     for (const [each, at, metadata] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
-      if (updater?.needsMetadata(at, metadata) !== false) await this.#restore(each, at, metadata, at)
+      if (this.#updater.needsMetadata(at, metadata)) await this.#restore(each, at, metadata, at)
     }
-    return [...this.#deviations, ...updater?.deviations ?? []]
+    return this.#deviations
   }
 
   /** Returns the folder that holds the root. A path that the user has chosen is used as it is. */
   async #folderOfRoot (root: RemoteNode, path: string): Promise<Entry['folder']> {
-    const { name, updater } = this.#options
-    const slot: Slot = { path, existing: updater === undefined ? 'replace' : 'reuse' }
+    const { name } = this.#options
+    const slot: Slot = { path, existing: this.#updater.existing }
     if (name === undefined) {
       const find = () => localEntryAt(path)
       return { path: dirname(path), find, place: async (_, create) => ({ slot, result: await create(slot) }) }
@@ -142,9 +161,8 @@ class Download {
    */
   async #fetch (listed: Entry): Promise<void> {
     this.#failed.signal.throwIfAborted()
-    const { updater } = this.#options
     try {
-      const entry = updater === undefined ? listed : await updater.compare(listed)
+      const entry = await this.#updater.compare(listed)
       if (entry === undefined) return this.#key.accept()
       await whileReading(this.#failed.signal, async (signal) => {
         for await (const child of this.#write(await this.#open(entry, signal), entry)) await this.#fetch(child)
@@ -158,11 +176,9 @@ class Download {
 
   /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
   async *#write (node: RemoteNode, entry: Entry): AsyncGenerator<Entry> {
-    const { updater } = this.#options
     if (node.kind === 'symlink') this.#links.push([entry, node])
     else if (node.kind === 'directory') yield* this.#writeFolder(node, entry)
-    else if (updater === undefined) await this.#writeFile(node, entry)
-    else await updater.attempt(entry, async () => await this.#writeFile(node, entry))
+    else await this.#updater.attempt(entry, async () => await this.#writeFile(node, entry))
   }
 
   async *#writeFolder (node: NodeOf<'directory'>, entry: Entry): AsyncGenerator<Entry> {
@@ -177,7 +193,7 @@ class Download {
     const metadata = { mode: hasWindowsModes ? undefined : node.mode, mtime: node.mtime }
     const names = listed.map(({ name }) => name)
     const create = async () => await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
-    const placed = await (this.#options.updater?.openFolder(entry, { metadata, names }, create) ?? create())
+    const placed = await this.#updater.openFolder(entry, { metadata, names }, create)
     if (placed === undefined) return
     this.#options.base?.addFolder(placed.slot.path)
     const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
@@ -204,22 +220,19 @@ class Download {
   }
 
   async #writeFile (node: NodeOf<'file'>, entry: Entry): Promise<void> {
-    const [{ signal }, { decrypt, updater, base }] = [this.#failed, this.#options]
+    const [{ signal }, { decrypt, base }] = [this.#failed, this.#options]
     let digest: string | undefined
-    const plain = decrypt?.(node.content, entry.relative || 'the file') ?? node.content
+    const plain = this.#updater.counted(decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
     const content = base === undefined ? plain : digesting(plain, (result) => digest = result)
     // If no mode is stored, a replaced file keeps its own.
     const localMode = entry.replaces?.stats.isFile() === true ? Number(entry.replaces.stats.mode) : undefined
     const mode = (entry.hasWindowsModes ? undefined : node.mode) ?? localMode
     try {
       // The umask limits the mode of a new file, so a mode from Windows only decides whether the file is read-only.
-      const options = { flags: 'wx', mode: (mode ?? node.mode ?? 0o666) & 0o777, flush: updater !== undefined }
-      const path = await this.#writeAtomically(
-        entry,
-        { mode, mtime: node.mtime },
-        async (partial) =>
-          await pipeline(updater?.counted(content) ?? content, createWriteStream(partial, options), { signal })
-      )
+      const options = { flags: 'wx', mode: (mode ?? node.mode ?? 0o666) & 0o777, flush: this.#updater.isDurable }
+      const path = await this.#writeAtomically(entry, { mode, mtime: node.mtime }, async (partial) => {
+        await pipeline(content, createWriteStream(partial, options), { signal })
+      })
       this.#key.accept()
       if (path !== undefined) base?.addFile(path, entry.cid, digest)
     } catch (error) {
@@ -252,14 +265,13 @@ class Download {
     make: (partial: string | Buffer) => Promise<void>
   ): Promise<string | undefined> {
     const partial = partialPathIn(entry.folder.path)
-    const { updater } = this.#options
     const add = async (): Promise<string | undefined> =>
       (await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform)))?.slot.path
-    updater?.requireRealFolder(entry.folder.path)
+    this.#updater.requireRealFolder(entry.folder.path)
     try {
       await make(onDisk(partial))
       await this.#restore(shown(entry), partial, metadata, entry.folder.path)
-      return await (updater?.commit(entry, partial, add) ?? add())
+      return await this.#updater.commit(entry, partial, add)
     } finally {
       await rm(onDisk(partial), { force: true })
     }
@@ -288,7 +300,7 @@ class Download {
   async #restore (entry: string, path: string, metadata: FileMetadata, folder: string): Promise<void> {
     if ((metadata.mode ?? metadata.mtime) === undefined) return
     try {
-      this.#options.updater?.requireRealFolder(folder)
+      this.#updater.requireRealFolder(folder)
       await restoreMetadata(path, metadata)
     } catch (error) {
       this.#deviations.push({ kind: 'metadata', entry, reason: reasonOf(error) })

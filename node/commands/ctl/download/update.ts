@@ -131,7 +131,8 @@ export async function updateInPlace (context: CtlContext, request: UpdateRequest
   const byPath = target.reader !== undefined
   let deviations: readonly Deviation[]
   try {
-    deviations = await download(source, target.path, path, { signal, timeout, decrypt, byPath, updater, base })
+    const found = await download(source, target.path, path, { signal, timeout, decrypt, byPath, updater, base })
+    deviations = [...found, ...updater.deviations]
   } finally {
     clearInterval(timer)
     status?.clear()

@@ -40,6 +40,10 @@ export interface UpdaterOptions {
 type OpenFolder = Placed<readonly string[]> | undefined
 
 export class Updater {
+  /** How to treat the existing entries. With `reuse`, only `commit` replaces one, after `compare` has allowed it. */
+  readonly existing: Slot['existing'] = 'reuse'
+  /** True if each file is flushed to disk before it gets its name. */
+  readonly isDurable: boolean = true
   readonly deviations: Deviation[] = []
   /** The local entries that the stored folders do not have. */
   readonly extras: Array<{ readonly path: string, readonly relative: string }> = []
@@ -122,7 +126,7 @@ export class Updater {
   }
 
   /** Adds the size of each chunk to `receivedBytes`. */
-  async *counted (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *counted (content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     for await (const chunk of content) {
       this.receivedBytes += chunk.length
       yield chunk
