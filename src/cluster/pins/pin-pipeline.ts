@@ -38,7 +38,7 @@ import { choosingResponsive } from './responsive-holders.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
-import { TabPlacement, type TabPlacementComponents } from './tab-placement.ts'
+import { type PipelineRequest, TabPlacement, type TabPlacementComponents } from './tab-placement.ts'
 
 interface Components
   extends
@@ -56,6 +56,18 @@ interface Components
    * of a pin.
    */
   readonly space?: (() => SpaceLedger | undefined) | undefined
+}
+
+/** A request, with the state of its CID in the cluster. */
+interface Submission extends PipelineRequest {
+  readonly existing: Pin | undefined
+  /** The requested pin. For an add, it has the options that it keeps from the existing pin. */
+  readonly merged: Pin
+  readonly defaults: ReplicationDefaults
+  readonly isDeferred: boolean
+  /** The holders that have confirmed their copy. Only an add asks them. */
+  readonly intact: readonly PeerId[]
+  readonly wasLost: boolean
 }
 
 const maxFirstHolders = 5
@@ -95,60 +107,75 @@ export class PinPipeline {
     return await this.#update(pin, pin.pinUpdate, abort)
   }
 
-  /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
-  async submit (
-    given: Pin,
-    { delivery: sent, onCommitted, keep: givenKeep, isPublished, checkReplaced, ...abort }: AddedPinOptions = {}
-  ): Promise<Pin> {
+  /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits or defers it. */
+  async submit (given: Pin, options: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
-    const { deferred, clock } = this.#components
-    const earlier = givenKeep && deferred?.get(given.cid)
-    const canDefer = givenKeep !== undefined && deferred !== undefined
-    const request = { delivery: sent, canDefer, isResumed: earlier !== undefined && sent === undefined }
-    const placement = this.#tab.place(
-      earlier && givenKeep ? mergedPin(given, earlier.requested, givenKeep) : given,
-      request
-    )
-    const { requested, delivery, isLocalOnly } = placement
-    const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
-    // Wait for metrics and query the holders before reading the existing pin. Both may take seconds, and the pin could
-    // change in that time.
-    if (!isLocalOnly) await this.#awaitMetrics(requested, abort)
-    const { intact = [], wasLost = false } = keep === undefined
-      ? {}
-      : await this.#repeated.copies(requested, delivery, abort)
-    const isSource = await this.#tab.isSource(placement, request, abort)
-    const { existing, isDeferred: mustWait } = await this.#replaced(requested, keep !== undefined, abort)
-    const isDeferred = mustWait || (isLocalOnly && canDefer)
-    const defaults = this.#tab.defaults(placement, request, isSource && existing === undefined)
-    const isRepeated = keep !== undefined && existing !== undefined
-    const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
-    const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
-    const prepared = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing, defaults)
-    if (existing !== undefined) checkReplaced?.(prepared, existing)
-    // A direct pin of a version becomes part of its name once it is recursive.
-    if (isPublished !== true && recordKey in prepared.metadata && (existing?.maxDepth ?? 0) >= 0) {
-      await refusePlaintextHead(this.#components.consensus.log.pinset, prepared, abort)
-    }
-    if (keep !== undefined && !isDeferred && prepared.type === 'meta-pin') {
-      await this.#repeated.updateParts(prepared, requested.type === 'meta-pin', abort)
-    }
-    const placed = isRepeated
-      ? { ...prepared, allocations: this.#repeated.allocations(prepared, existing, intact, delivery) }
-      : sharing(prepared, existing)
-    const pin = isDeferred
-      ? { ...this.#tab.listed(placement, placed), timestamp: clock.now() }
-      : await this.#commit(placed, existing, abort)
-    if (isDeferred) {
-      // The restrictions of a token are not stored, so the options that they have left take the place of the request.
-      const allowed = keep?.restrict === undefined ? requested : { ...merged, metadata: unshared(merged.metadata) }
-      await deferred?.add({ requested: allowed, keepName: keep?.keepName === true }, pin, abort)
-    }
-    onCommitted?.(pin, existing, wasLost)
+    const abort = { signal: options.signal }
+    const submission = await this.#survey(this.#tab.place(this.#requestOf(given, options)), abort)
+    const { existing, isDeferred, delivery, intact, wasLost } = submission
+    const valid = await this.#validate(submission, options)
+    const pin = isDeferred ? await this.#defer(submission, valid, abort) : await this.#commit(submission, valid, abort)
+    options.onCommitted?.(pin, existing, wasLost)
     if (delivery !== undefined && pin.type !== 'meta-pin') {
-      const delivered = union(delivery.delivered, intact)
-      requireCopies(prepared, { ...delivery, delivered }, (peer) => this.#nameOf(peer))
+      requireCopies(valid, { ...delivery, delivered: union(delivery.delivered, intact) }, (peer) => this.#nameOf(peer))
     }
+    return pin
+  }
+
+  /** Returns the request for a pin. An add is merged into the deferred add of the same content, if there is one. */
+  #requestOf (pin: Pin, { keep, delivery }: AddedPinOptions): PipelineRequest {
+    const { deferred } = this.#components
+    const earlier = keep && deferred?.get(pin.cid)
+    return {
+      requested: keep && earlier ? mergedPin(pin, earlier.requested, keep) : pin,
+      keep: keep && earlier ? { ...keep, keepName: earlier.keepName && keep.keepName } : keep,
+      origin: delivery !== undefined ? 'upload' : earlier === undefined ? 'cid' : 'resumed',
+      delivery,
+      canDefer: keep !== undefined && deferred !== undefined,
+      isLocalOnly: false
+    }
+  }
+
+  /** Reads the existing pin last, because it could change while the metrics and the holders take seconds to arrive. */
+  async #survey (request: PipelineRequest, abort: AbortOptions): Promise<Submission> {
+    const { requested, keep, delivery, isLocalOnly } = request
+    if (!isLocalOnly) await this.#awaitMetrics(requested, abort)
+    const { intact = [], wasLost = false } = keep ? await this.#repeated.copies(requested, delivery, abort) : {}
+    const isSource = await this.#tab.isSource(request, abort)
+    const { existing, isDeferred } = await this.#replaced(request, abort)
+    const defaults = this.#tab.defaults(request, isSource && existing === undefined)
+    const merged = keep && existing ? mergedPin(requested, existing, keep) : requested
+    return { ...request, existing, merged, defaults, isDeferred, intact, wasLost }
+  }
+
+  /** Returns the pin with its defaults. Throws if it is invalid, or may not replace the existing pin. */
+  async #validate (
+    { merged, existing, defaults }: Submission,
+    { isPublished, checkReplaced, signal }: AddedPinOptions
+  ): Promise<Pin> {
+    const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
+    const pin = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing, defaults)
+    if (existing !== undefined) checkReplaced?.(pin, existing)
+    // A direct pin of a version becomes part of its name once it is recursive.
+    if (isPublished !== true && recordKey in pin.metadata && (existing?.maxDepth ?? 0) >= 0) {
+      await refusePlaintextHead(this.#components.consensus.log.pinset, pin, { signal })
+    }
+    return pin
+  }
+
+  /** Returns the pin with the holders that it keeps from the existing pin. */
+  #withKeptHolders ({ keep, existing, intact, delivery }: Submission, pin: Pin): Pin {
+    if (keep === undefined || existing === undefined) return sharing(pin, existing)
+    return { ...pin, allocations: this.#repeated.allocations(pin, existing, intact, delivery) }
+  }
+
+  /** Stores an add, which `deferredCommits` submits again later. Returns the pin that is listed until then. */
+  async #defer (submission: Submission, valid: Pin, abort: AbortOptions): Promise<Pin> {
+    const [{ deferred, clock }, { requested, merged, keep }] = [this.#components, submission]
+    const pin = { ...this.#tab.listed(submission, this.#withKeptHolders(submission, valid)), timestamp: clock.now() }
+    // The restrictions of a token are not stored, so the options that they have left take the place of the request.
+    const allowed = keep?.restrict === undefined ? requested : { ...merged, metadata: unshared(merged.metadata) }
+    await deferred?.add({ requested: allowed, keepName: keep?.keepName === true }, pin, abort)
     return pin
   }
 
@@ -157,12 +184,11 @@ export class PinPipeline {
    * writes a saved share mark again, because the pin may have been unshared meanwhile.
    */
   async #replaced (
-    requested: Pin,
-    keepsOptions: boolean,
+    { requested, keep, canDefer, isLocalOnly }: PipelineRequest,
     abort: AbortOptions
-  ): Promise<{ readonly existing: Pin | undefined, readonly isDeferred: boolean }> {
-    const { lookup, deferred, options } = this.#components
-    const canDefer = keepsOptions && deferred !== undefined
+  ): Promise<Pick<Submission, 'existing' | 'isDeferred'>> {
+    const { lookup, options } = this.#components
+    const keepsOptions = keep !== undefined
     // A request that keeps the options inherits the mark, and one that replaces them copies it. If the former has a
     // mark of its own, that is a new decision to share.
     const keepsMark = ({ pin }: FoundPin): boolean =>
@@ -176,7 +202,8 @@ export class PinPipeline {
       found = await lookup.forWrite(requested.cid, abort)
       if (!keepsOptions && !keepsMark(found)) throw refusal('the file was unshared or removed in the meantime')
     }
-    return { existing: found.pin, isDeferred: canDefer && !found.isCurrent && options.lightPeer !== undefined }
+    const mustWait = isLocalOnly || (!found.isCurrent && options.lightPeer !== undefined)
+    return { existing: found.pin, isDeferred: canDefer && mustWait }
   }
 
   /** Waits for the metrics that a pin needs, unless it has its holders already. They count even if they are full. */
@@ -295,8 +322,10 @@ export class PinPipeline {
     return pin
   }
 
-  async #commit (prepared: Pin, existing: Pin | undefined, abort: AbortOptions): Promise<Pin> {
-    const { consensus: { log }, clock } = this.#components
+  async #commit (submission: Submission, valid: Pin, abort: AbortOptions): Promise<Pin> {
+    const [{ consensus: { log }, clock }, { requested, keep, existing }] = [this.#components, submission]
+    if (keep && valid.type === 'meta-pin') await this.#repeated.updateParts(valid, requested.type === 'meta-pin', abort)
+    const prepared = this.#withKeptHolders(submission, valid)
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
     const allocations = preset
       ? this.#components.space?.()?.withHolders(prepared, existing, this.allocation) ?? prepared.allocations
@@ -391,11 +420,9 @@ export class PinPipeline {
  */
 function sharing (pin: Pin, existing: Pin | undefined): Pin {
   if (pin.type !== 'shard-pin' || existing === undefined || !hasHigherFactor(existing, pin)) return pin
-  const { replicationFactorMin, replicationFactorMax, allocations: before } = existing
-  const added = isEverywhere(existing)
-    ? []
-    : pin.allocations.filter((peer) => !before.some((each) => each.equals(peer)))
-  return { ...pin, replicationFactorMin, replicationFactorMax, allocations: [...before, ...added] }
+  const { replicationFactorMin, replicationFactorMax } = existing
+  const allocations = isEverywhere(existing) ? existing.allocations : union(existing.allocations, pin.allocations)
+  return { ...pin, replicationFactorMin, replicationFactorMax, allocations }
 }
 
 /** Placeholder CID for content that is still being added. */
