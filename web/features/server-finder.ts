@@ -5,9 +5,10 @@ import { Backoff } from '../../src/base/async/backoff.ts'
 import { within } from '../../src/base/async/signals.ts'
 import { type AbortOptions, errorText } from '../../src/base/component.ts'
 import { CodedError, errorCodeOf } from '../../src/base/error-codes.ts'
-import { FollowerModeError, RpcError } from '../../src/base/errors.ts'
+import { FollowerModeError } from '../../src/base/errors.ts'
 import { isAuthorizationError } from '../../src/cluster/errors.ts'
-import { isTab, onlinePeers } from '../../src/cluster/members/peer-profile.ts'
+import { onlinePeers } from '../../src/cluster/members/peer-profile.ts'
+import { rankedServers, sortedById } from '../../src/cluster/members/server-choice.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 
 /** A feature that a tab uses through a server. */
@@ -32,9 +33,6 @@ export interface Preference<Reply> {
 
 /** The time in ms after which the next server is probed too. A frozen server stays connected for half a minute. */
 const patience = 2000
-
-/** Returns true if a server has refused a call. After any other failure, the server may have applied it. */
-export const isRefusal = (error: unknown): boolean => error instanceof RpcError && error.kind !== 'client'
 
 /**
  * Tries the servers in the order of their peer IDs. All tabs thus use the same server, which orders their changes. A
@@ -61,26 +59,26 @@ export class ServerFinder<Reply> {
     const pending = new Set<Promise<void>>()
     let best: Found<Reply> | undefined
     const isFound = (): boolean => best !== undefined
-    const probe = async (id: string, server: PeerId): Promise<void> => {
+    const probe = async (server: PeerId): Promise<void> => {
       try {
         const reply = await query(server, { signal })
-        this.#backoff.succeeded(id)
+        this.#backoff.succeeded(server.toString())
         if (best === undefined || preference?.isBetter(reply, best.reply) === true) best = { server, reply }
       } catch (error) {
-        if (signal?.aborted !== true) this.#postpone(id)
+        if (signal?.aborted !== true) this.#postpone(server)
         failures.push(error)
       }
     }
-    for (const [tried, [id, server]] of this.#candidates().entries()) {
+    for (const [tried, server] of this.#candidates().entries()) {
       if (best !== undefined && preference?.isEnough(best.reply, tried) !== false) break
-      const probing: Promise<void> = probe(id, server).finally(() => pending.delete(probing))
+      const probing: Promise<void> = probe(server).finally(() => pending.delete(probing))
       pending.add(probing)
       await within(this.#tab.context.clock, patience, { signal }, async () => {
         await Promise.race(pending)
         while (pending.has(probing) && !isFound()) await Promise.race(pending)
       }).catch(() => {
         signal?.throwIfAborted()
-        this.#postpone(id)
+        this.#postpone(server)
       })
     }
     while (!isFound() && pending.size > 0) await Promise.race(pending)
@@ -88,21 +86,18 @@ export class ServerFinder<Reply> {
     return best ?? this.#fail(failures)
   }
 
-  #postpone (id: string): void {
-    if (!this.#backoff.isWaiting(id)) this.#backoff.failed(id)
+  #postpone (server: PeerId): void {
+    if (!this.#backoff.isWaiting(server.toString())) this.#backoff.failed(server.toString())
   }
 
-  #candidates (): ReadonlyArray<readonly [id: string, server: PeerId]> {
-    const { self, options, transport, monitor, consensus: { trust } } = this.#tab.context
+  #candidates (): readonly PeerId[] {
+    const { options, transport, monitor, consensus: { trust } } = this.#tab.context
     if (options.followerMode) throw new FollowerModeError()
     if (this.#tab.connection() === 'revoked') trust.policy?.requireMember()
     if (this.#tab.connection() === 'offline') return []
     // Include the connected peers, because a tab that has just connected has no pings yet to show who is online.
-    const servers = [...transport.connectedPeers(), ...onlinePeers(monitor)]
-      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer))
-    const waits = (id: string): number => Number(this.#backoff.isWaiting(id))
-    return [...new Map(servers.map((peer) => [peer.toString(), peer]))]
-      .sort(([one], [other]) => waits(one) - waits(other) || (one < other ? -1 : 1))
+    const peers = sortedById([...transport.connectedPeers(), ...onlinePeers(monitor)])
+    return rankedServers(this.#tab.context, peers, [(server) => !this.#backoff.isWaiting(server.toString())])
   }
 
   /** Throws an error that explains why no server can be used. `failures` has the error of each server that was tried. */

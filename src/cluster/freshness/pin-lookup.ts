@@ -6,13 +6,13 @@ import type { CID } from 'multiformats/cid'
 import { toArray } from '../../base/async/to-array.ts'
 import type { AbortOptions, Clock } from '../../base/component.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
-import { RpcError } from '../../base/errors.ts'
 import { decodePin, encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { maxNamedPins } from '../../network/rpc/method-schemas.ts'
 import type { RpcClient, RpcHandlers } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { Consensus } from '../../pinset/consensus/consensus.ts'
+import { isRefusal } from '../errors.ts'
 import type { Freshness, GuardOptions } from './freshness.ts'
 
 /** The number of servers that are asked at once. The first result counts. */
@@ -145,7 +145,7 @@ export class PinLookup {
       servers.slice(0, maxAsked).map(async (peer) =>
         await timedCall(this.#components, peer, 'Pinset.MayExpose', {}, { signal })
           // Go peers and earlier releases cannot tell.
-          .catch((error: unknown) => error instanceof RpcError && error.kind !== 'client')
+          .catch(isRefusal)
       )
     )
     signal?.throwIfAborted()

@@ -6,13 +6,12 @@ import type { CID } from 'multiformats/cid'
 import { startTimer } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
-import { RpcError } from '../../base/errors.ts'
 import { isOwnVersion } from '../../base/version.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { CrdtConsensus } from '../../pinset/consensus/crdt/crdt-consensus.ts'
 import { decodeBroadcast } from '../../pinset/crdt/broadcast.ts'
 import type { PeerContext } from '../components.ts'
-import { isAuthorizationError } from '../errors.ts'
+import { isAuthorizationError, isRefusal } from '../errors.ts'
 import type { Members } from './members.ts'
 import { isOnline, isTab, profileOf } from './peer-profile.ts'
 
@@ -175,7 +174,7 @@ export class HeadsQuery implements Startable {
       query.isServer = true
       await this.#received(heads, peer, true)
     } catch (error) {
-      if (!(error instanceof RpcError) || error.kind === 'client') throw error
+      if (!isRefusal(error)) throw error
       const isGo = query.isServer = !isOwnVersion(await timedCall(this.#components, peer, 'Cluster.Version', {}, abort))
       // A server of an earlier release reports its heads only to the peers that it trusts.
       if (!isGo && !isAuthorizationError(error)) return 'ignored'

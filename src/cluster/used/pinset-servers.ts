@@ -3,10 +3,11 @@ import type { PeerId } from '@libp2p/interface'
 import { abortWith, raceSignal, startTimer, within } from '../../base/async/signals.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
-import { RpcError } from '../../base/errors.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
-import { isTab, onlinePeers, profileOf } from '../members/peer-profile.ts'
+import { isRefusal } from '../errors.ts'
+import { onlinePeers, profileOf } from '../members/peer-profile.ts'
+import { rankedServers, sortedById } from '../members/server-choice.ts'
 
 /** The time in ms for which a server that has not responded is skipped, so that it does not delay every call. */
 const skipTime = 5000
@@ -52,18 +53,18 @@ export class PinsetServers {
 
   /** Returns the servers in the order in which they are asked. Without a connection, there are none. */
   all (): readonly PeerId[] {
-    const { self, transport, monitor, consensus: { trust }, clock } = this.#peer()
+    const { transport, monitor, consensus: { trust }, clock } = this.#peer()
     const connected = transport.connectedPeers()
     if (connected.length === 0) return []
-    const byId = (peers: readonly PeerId[]): PeerId[] => peers.toSorted((a, b) => a.toString() < b.toString() ? -1 : 1)
     const others = onlinePeers(monitor).filter((peer) => profileOf(monitor, peer).kind === 'server')
-    const servers = new Map([...byId(connected), ...byId(others)].map((peer) => [peer.toString(), peer]))
-    const rank = (peer: PeerId): number =>
-      this.current?.equals(peer) === true ? 0 : profileOf(monitor, peer).kind === 'go' ? 2 : 1
-    return [...servers.values()].filter((peer) =>
-      !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer) && trust.policy?.holds(peer) !== true
+    const peers = [...sortedById(connected), ...sortedById(others)].filter((peer) =>
+      trust.policy?.holds(peer) !== true
       && monotonicTime(clock) - (this.#silentSince.get(peer.toString()) ?? -Infinity) >= skipTime
-    ).sort((one, other) => rank(one) - rank(other))
+    )
+    return rankedServers(this.#peer(), peers, [
+      (server) => this.current?.equals(server) === true,
+      (server) => profileOf(monitor, server).kind !== 'go'
+    ])
   }
 
   /** Lets a server that has just connected be asked at once. */
@@ -103,8 +104,7 @@ export class PinsetServers {
         return { server, result }
       } catch (error) {
         signal?.throwIfAborted()
-        const hasResponded = error instanceof RpcError && error.kind !== 'client'
-        if (!hasResponded) this.#silentSince.set(server.toString(), monotonicTime(clock))
+        if (!isRefusal(error)) this.#silentSince.set(server.toString(), monotonicTime(clock))
         failures.push(error)
         if (failures.filter((each) => !isUnknownMethod(each)).length === maxTried) break
       }

@@ -16,6 +16,7 @@ import type { PinChange } from '../../network/rpc/methods.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { ChangeOptions, PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
+import { isRefusal } from '../errors.ts'
 import type { FoundPin } from '../freshness/pin-lookup.ts'
 import { refusal } from '../freshness/refusals.ts'
 import { conditionsHold } from './handlers.ts'
@@ -130,7 +131,7 @@ export class RemotePins {
       }
     ).catch((cause: unknown) => {
       if (signal?.aborted === true || (cause instanceof CodedError && !(cause instanceof RpcError))) throw cause
-      if (cause instanceof RpcError && cause.kind !== 'client') throw cause
+      if (isRefusal(cause)) throw cause
       throw new CodedError(
         `the request to the server was interrupted: ${errorText(cause)}. Check whether the pin has changed`,
         { cause, errorCode: 'outcome_unknown' }

@@ -13,10 +13,11 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import { toArray } from '../../base/async/to-array.ts'
 import { Wakeable } from '../../base/async/wakeable-sleep.ts'
 import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
-import { PinRefusedError, RpcError } from '../../base/errors.ts'
+import { PinRefusedError } from '../../base/errors.ts'
 import { shortList } from '../../base/format-list.ts'
 import { prefixRange } from '../../base/store/store.ts'
 import type { EditorContext } from '../../cluster/components.ts'
+import { isRefusal } from '../../cluster/errors.ts'
 import { requestStatuses } from '../../cluster/holders/status-requests.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { isConnected, isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
@@ -194,7 +195,7 @@ export class Withdrawals implements Unsharing, Startable {
     try {
       return (await this.#components.rpc.call(peer, 'Pinset.Conceal', targets, abort)).length > 0
     } catch (error) {
-      if (!(error instanceof RpcError) || error.kind === 'client') throw error
+      if (!isRefusal(error)) throw error
     }
     // Go peers and earlier releases show the metadata in the status of a pin.
     const pins = await pinsOf(this.#components.consensus.log.pinset, targets, abort)

@@ -10,6 +10,7 @@ import { type AbortOptions, errorText } from '../../../src/base/component.ts'
 import { parseJson } from '../../../src/base/encoding/go/json.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
+import { isRefusal } from '../../../src/cluster/errors.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
 import {
@@ -25,7 +26,7 @@ import { publishedVersionJson, versionJson } from '../../../src/content/versions
 import { endPart, publishParts } from '../../../src/features/publishing/publish-encoder.ts'
 import type { PublishPart } from '../../../src/network/rpc/methods.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
-import { isRefusal, ServerFinder } from '../server-finder.ts'
+import { ServerFinder } from '../server-finder.ts'
 import { ownChanges } from './own-changes.ts'
 
 const decoded = (versions: readonly string[]): readonly NameVersion[] =>

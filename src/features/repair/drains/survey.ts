@@ -6,6 +6,7 @@ import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
 import { type AbortOptions, monotonicTime } from '../../../base/component.ts'
 import { peerIdFromText } from '../../../base/encoding/peer-ids.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
+import { isRefusal } from '../../../cluster/errors.ts'
 import { retainedBy } from '../../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../../cluster/holders/holders.ts'
 import { outlasting } from '../../../cluster/members/ipfs-nodes.ts'
@@ -42,10 +43,6 @@ const notHashed: Obstacle = { code: 'not_hashed', reason: 'no other server has h
 const checkBudget = 4000
 const anyCid = CID.parse('bafkqaaa')
 
-/** Returns true if the remote peer sent the error, for example because it lacks the method or denies the call. */
-const isResponse = (error: unknown): boolean =>
-  error instanceof Error && error.name === 'RpcError' && 'kind' in error && error.kind !== 'client'
-
 export class DrainSurvey {
   readonly holders: Holders
   /**
@@ -81,7 +78,7 @@ export class DrainSurvey {
     // A member of a large cluster may receive no pings, so only a call can tell it.
     if (scale.pollsMembers && !this.#online.has(this.#id) && !isConnected(transport, this.#peer)) return false
     this.#responds ??= timedCall(this.#components, this.#peer, 'Cluster.Version', {}, this.#options)
-      .then(() => true, isResponse)
+      .then(() => true, isRefusal)
     const responds = await this.#responds
     this.#options.signal?.throwIfAborted()
     return responds
@@ -114,7 +111,7 @@ export class DrainSurvey {
       if (peer === undefined) return false
       const retains = this.#retains.get(id)
         ?? await timedCall(this.#components, peer, 'PinTracker.Holds', anyCid, this.#options)
-          .then(() => true, (error: unknown) => !isResponse(error))
+          .then(() => true, (error: unknown) => !isRefusal(error))
       this.#retains.set(id, retains)
       if (retains) return false
     }
@@ -224,7 +221,7 @@ export class DrainSurvey {
   async #retained (): Promise<readonly CID[]> {
     if (!await this.isRunning()) return []
     return await retainedBy(this.#components, this.#peer, this.#options).catch((error: unknown) => {
-      if (!isResponse(error)) throw error
+      if (!isRefusal(error)) throw error
       return []
     })
   }

@@ -10,6 +10,7 @@ import { ApiError } from '../../../../src/api/errors.ts'
 import { headlineOf } from '../../../../src/api/overview/headline.ts'
 import { inventoryRoutes } from '../../../../src/api/routes/inventory.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
+import { RpcError } from '../../../../src/base/errors.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { prefixRange } from '../../../../src/base/store/store.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
@@ -17,6 +18,7 @@ import { keepWithin } from '../../../../src/cluster/tracker/budget/budget-keeper
 import type { AddEntry, ExistingPin } from '../../../../src/content/adder/adder.ts'
 import { forwardedInventory } from '../../../../src/features/repair/inventory/forwarded.ts'
 import { defaultPinOptions, pinWith } from '../../../../src/model/pin/pin.ts'
+import { DialError } from '../../../../src/network/transport/errors.ts'
 import { collect, testCid, testPeer } from '../../../contract/values.ts'
 import { type Member, runningCluster, TestCluster } from '../../cluster/test-cluster.ts'
 import { EditingCluster } from '../editing/editing-cluster.ts'
@@ -323,6 +325,34 @@ it('a tab gets the inventory from a server, and fails if none responds', async (
   await server.peer.stop()
   await cluster.clock.advance(minute)
   await expect(client.inventory()).rejects.toMatchObject({ code: 503 })
+})
+
+it('a tab asks the next server after any failure, and logs only the faults', async () => {
+  const cluster = new TestCluster()
+  const servers = [cluster.create(serving), cluster.create(serving)]
+  const peer = cluster.create({ lightPeer: { keepEverywhere: true } }).peer as ClusterPeer
+  await cluster.start()
+  await cluster.clock.advance(minute)
+  const [call, warn] = [vi.spyOn(peer.context.rpc, 'call'), vi.spyOn(peer.context.log, 'warn')]
+  const { summary } = forwardedInventory(peer.context, () => peer.members(), () => new Error('no server'))
+  let { source } = await summary({})
+  expect((await summary({})).source).toBe(source)
+  const failures = [
+    new DialError('failed to dial'),
+    new RpcError('denied', 'authorization'),
+    new RpcError('no such method', 'server', { errorCode: 'unknown_method' }),
+    new RpcError('the store is closed', 'application')
+  ]
+  for (const failure of failures) {
+    call.mockRejectedValueOnce(failure)
+    const other = servers.find(({ id }) => String(id) !== source)
+    source = (await summary({})).source
+    expect(source).toBe(String(other?.id))
+  }
+  expect(warn.mock.calls.map(([, cause]) => cause)).toEqual(['the store is closed'])
+  call.mockResolvedValueOnce('{').mockRejectedValueOnce(new DialError('failed to dial'))
+  await expect(summary({})).rejects.toThrow('no server')
+  expect(warn).toHaveBeenLastCalledWith(`failed to get the inventory from ${source}:`, expect.stringContaining('JSON'))
 })
 
 it('counts a name once, and does not call it safe while an old version lacks copies', async () => {
