@@ -49,9 +49,8 @@ class DiskConnector extends ServerConnector {
   constructor (disk: StoreDisk, components: HeliaComponents, options: ServerStoreOptions) {
     super(components, options)
     this.#disk = disk
-    // Retry the incomplete pins when more blocks become available. Errors are ignored, because the periodic recovery
-    // tries again.
-    disk.onMoreBlocks = () => void this.tasks.track(this.retryIncomplete()).catch(() => {})
+    // Errors are ignored, because the periodic recovery tries again.
+    disk.onGrowth = () => void this.tasks.track(this.noticeGrowth()).catch(() => {})
   }
 
   override async start (options?: AbortOptions): Promise<void> {

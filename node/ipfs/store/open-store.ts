@@ -40,8 +40,8 @@ export interface OpenStoreComponents {
   readonly log: Logger
   /** Called when the store can no longer be used. Returns the error with which the store's operations then reject. */
   readonly lose: (cause: unknown) => Error
-  /** Called when blocks that were missing may be available again, or when a disk with packs was added. */
-  readonly onMoreBlocks?: (() => void) | undefined
+  /** Called when the store may have more space, or blocks that were missing, for example on an added disk. */
+  readonly onGrowth?: (() => void) | undefined
 }
 
 export interface OpenStoreOptions extends Omit<PackOptions, 'databaseFolders'> {
@@ -129,7 +129,7 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
         if (knownProblems !== (knownProblems = problems().join())) reads.expire()
         await opened.poll()
         for (const { probe } of databases) tasks.spawn('testing a database', probe)
-        if (finds !== (finds = opened.blocks.finds)) components.onMoreBlocks?.()
+        if (finds !== (finds = opened.blocks.finds)) components.onGrowth?.()
       },
       close: async () => {
         tasks.abort()
@@ -249,7 +249,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     if (present.every((folder) => before.includes(folder))) return
     // An added disk is indexed one pack at a time, so wait for the scan to finish before reporting its blocks.
     await blocks.scanned()
-    context.onMoreBlocks?.()
+    context.onGrowth?.()
   }
   const applyDiskList = async (): Promise<void> => {
     try {
@@ -260,6 +260,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
         await locks.keep(disks.map((disk) => pathOfDisk(store, disk)))
         await blocks.retestDisks()
         version = current
+        context.onGrowth?.()
       }
       listProblems = []
     } catch (error) {

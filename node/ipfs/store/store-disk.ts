@@ -44,8 +44,8 @@ class RebuildingError extends Error {
 type Load = (options?: AbortOptions) => Promise<void>
 
 export class StoreDisk {
-  /** Called when blocks that were missing may be available again, or when a disk with packs was added. */
-  onMoreBlocks: (() => void) | undefined
+  /** Called when the store may have more space, or blocks that were missing, for example on an added disk. */
+  onGrowth: (() => void) | undefined
   readonly #folders: StoreFolders
   readonly #log: Logger
   readonly #options: StoreDiskOptions
@@ -215,7 +215,7 @@ export class StoreDisk {
         folders: this.#folders,
         reserves: this.#reserves,
         log: this.#log,
-        onMoreBlocks: () => this.onMoreBlocks?.(),
+        onGrowth: () => this.onGrowth?.(),
         lose: (cause) => failure ??= this.#lose(cause)
       },
       { ...this.#options, storageMax: this.#storageMax, signal: this.#tasks.signal, onProgress }

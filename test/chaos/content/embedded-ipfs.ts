@@ -38,7 +38,7 @@ class SimConnector extends ServerConnector {
   constructor (disk: BlockDisk, components: HeliaComponents) {
     super(components, { gcInterval: scrubInterval })
     this.#storage = components.storage
-    disk.onMoreBlocks = () => void this.tasks.track(this.retryIncomplete()).catch(() => {})
+    disk.onGrowth = () => void this.tasks.track(this.noticeGrowth()).catch(() => {})
   }
 
   /** A pack store opens at its first use, and then writes records that the connector reads at its start. */

@@ -63,6 +63,7 @@ it('creates nothing while its disk is not mounted, and uses the disk once it is'
   expect(await readdir(mount)).toEqual([])
 
   await rename(disk, mount)
+  await eventually(async () => expect(await problems(a)).not.toContain('storage_failed'))
   await add(a, 20_000, factor(1))
   expect((await a.ctl('cat', cid)).stdout).toEqual(bytes)
   await eventually(async () => expect(await a.ctlInProcess('status', cid)).toContain('PINNED'))

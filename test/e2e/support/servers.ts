@@ -74,13 +74,10 @@ export async function add (server: Server, size: number, query: string): Promise
   const bytes = randomBytes(size)
   const body = new FormData()
   body.append('file', new Blob([bytes]), 'file')
-  return await eventually(async () => {
-    const [added] = await request<{ cid: string }>(server, `/add?cid-version=1&raw-leaves=true&${query}`, {
-      method: 'POST',
-      body
-    })
-    return { cid: CID.parse(added?.cid ?? '').toString(), bytes }
-  })
+  // A streamed response would report an error only in a trailer, which `fetch` does not expose.
+  const path = `/add?stream-channels=false&cid-version=1&raw-leaves=true&${query}`
+  const [added] = await request<{ cid: string }>(server, path, { method: 'POST', body })
+  return { cid: CID.parse(added?.cid ?? '').toString(), bytes }
 }
 
 export const factor = (count: number, on: readonly Server[] = []): string =>

@@ -131,10 +131,11 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Resumes the pins that wait for blocks, in case those blocks have reappeared in the storage. Also asks the tracker
-   * to retry the incomplete pins.
+   * Announces new free space at once, and resumes the pins that wait for blocks, in case those blocks have reappeared
+   * in the storage. Also asks the tracker to retry the incomplete pins.
    */
-  protected async retryIncomplete (): Promise<void> {
+  protected async noticeGrowth (): Promise<void> {
+    this.#announceSpace(await this.#collector.stat())
     this.#collector.measureSoon()
     await this.fetcher.recheckStore()
     const cids: CID[] = []

@@ -49,7 +49,7 @@ export class BlockDisk {
   onLoss: (key: string, cause: LossCause) => void = () => {}
   onPowerLoss: () => void = () => {}
   /** Called when blocks that counted as missing are available again. */
-  onMoreBlocks: () => void = () => {}
+  onGrowth: () => void = () => {}
   /** Can delay each read. */
   onRead: (() => Promise<void>) | undefined
   /** Can change the bytes that a read at this position has returned. The stored bytes stay intact. */
@@ -164,7 +164,7 @@ export class BlockDisk {
           if (!unreadable.has(key)) await onDamage(async () => void unreadable.add(key))
           return undefined
         }
-        if (unreadable.delete(key)) this.onMoreBlocks()
+        if (unreadable.delete(key)) this.onGrowth()
         return block?.bytes
       },
       has: async (cid) => {

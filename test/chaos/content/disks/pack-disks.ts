@@ -181,7 +181,7 @@ export class PackDisks extends BlockDisk {
     }
     let finds = 0
     const maintain = async (store: PackBlocks): Promise<void> => {
-      if (finds !== (finds = store.finds)) this.onMoreBlocks()
+      if (finds !== (finds = store.finds)) this.onGrowth()
       await store.maintain()
     }
     const poll = async (): Promise<void> => void opened().then(maintain).catch(() => {})
