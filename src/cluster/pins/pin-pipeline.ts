@@ -383,7 +383,7 @@ export class PinPipeline {
     const candidates = candidatesIn(error)
     if (candidates === undefined) return
     const subject = name === '' ? unnamed : JSON.stringify(name)
-    this.#limitedLog.warn(`${subject}: ${errorText(error)}`, candidatesText(candidates))
+    this.#limitedLog.warn(`${subject}: ${errorText(error)}`, `(${candidatesText(candidates)})`)
   }
 
   /**
