@@ -1,7 +1,13 @@
 /** Formats rewards data as text. */
 import { earningsCriteria, ownerCriteria } from '../../../../src/api/overview/criteria.ts'
 import { dateText } from '../../../../src/features/rewards/statements/views.ts'
-import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/features/rewards/views.ts'
+import type {
+  AuditJson,
+  EpochJson,
+  LineJson,
+  OverviewJson,
+  PeerRewardsJson
+} from '../../../../src/features/rewards/views.ts'
 import { auditText, money, sleepWarning, termsText } from '../../../../src/features/rewards/views.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { type Shortlist, shortlist } from '../format/shortlist.ts'
@@ -47,17 +53,29 @@ const cellsOf = (
   why
 ]
 
-export function peerText ({ epochs, audits, availability }: PeerRewardsJson, hasAllAudits: boolean): string {
-  const failed = audits.filter(({ verdict }) => verdict !== 'pass')
+/** Formats an audit without the network's details of a failed connection, which mostly mean that a machine was off. */
+const briefAuditText = (audit: AuditJson, peer: string): string =>
+  audit.verdict === 'absent' && audit.reason.startsWith(`could not dial ${peer}`)
+    ? 'absent: the machine was offline or unreachable'
+    : auditText(audit)
+
+export function peerText (
+  { epochs, audits, availability }: PeerRewardsJson,
+  peer: string,
+  hasAllAudits: boolean
+): string {
+  const passed = audits.filter(({ verdict }) => verdict === 'pass').length
+  // An empty audit is no failure. It is shown only if it is the newest, because it then explains why nothing is earned.
+  const notable = audits.filter(({ verdict }, index) => verdict !== 'pass' && (verdict !== 'empty' || index === 0))
   const earned = epochs.slice(0, shownEpochs).map((
     line
   ) => [dateText(line.begin), `epoch ${line.epoch}`, line.state, ...cellsOf(line, line.unit)])
-  const shown = (hasAllAudits ? audits : failed.slice(0, shownAudits)).map((
+  const shown = (hasAllAudits ? audits : notable.slice(0, shownAudits)).map((
     audit
-  ) => [timeText(audit.at), auditText(audit)])
+  ) => [timeText(audit.at), hasAllAudits ? auditText(audit) : briefAuditText(audit, peer)])
   const challenges = audits.filter(({ verdict }) => verdict !== 'empty').length
   const warning = sleepWarning(availability)
-  const count = `Audits: ${audits.length - failed.length} of ${challenges} passed`
+  const count = `Audits: ${passed} of ${challenges} passed`
   return (table('Earned', earned) || '\nThis machine has no closed epochs yet.\n')
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
     + (warning === undefined ? '' : `\n${warning}\n`)
@@ -88,7 +106,7 @@ export function peerStatusText (
       : `${who}: ${own.standing}. Payout address: ${own.state === 'applicant' ? own.claimed : own.operator}\n`,
     own === undefined || own.claimed === ''
       ? ''
-      : `To admit it, run on the payer: pinswarm rewards admit ${peer}\n`,
+      : `To admit it, run on the payer:\n  pinswarm rewards admit ${peer}\n`,
     `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
     list('Problems', problems),
     list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes, demand)),
@@ -96,17 +114,27 @@ export function peerStatusText (
   ].join('')
 }
 
-export const communityText = ({ owners, epochs }: OverviewJson, isBrief: boolean): string =>
+/** Returns the payer's next step if it has applicants, or no owners at all. */
+function nextStepText ({ self, payer, now, owners }: OverviewJson): string {
+  if (self !== payer || now === null) return ''
+  if (owners.length === 0) return '\nNo owner has applied yet. To invite one: pinswarm invite\n'
+  return owners.some(({ claimed }) => claimed !== '')
+    ? '\nAsk each applicant for their peer ID, and run: pinswarm rewards admit PEER\n'
+    : ''
+}
+
+export const communityText = (overview: OverviewJson, isBrief: boolean): string =>
   shortTable(
     'Owners',
-    owners,
+    overview.owners,
     isBrief,
     { ...ownerCriteria, noun: 'owners', command: 'pinswarm rewards status --all' },
     (shown) => shown.map(({ peer, name, operator, claimed, standing }) => [peer, name, claimed || operator, standing])
   )
+  + nextStepText(overview)
   + table(
     'Epochs',
-    epochs.slice(0, shownEpochs).map((
+    overview.epochs.slice(0, shownEpochs).map((
       { epoch, begin, state, bytes, amountMicro, unit }
     ) => [String(epoch), timeText(begin), state, humanBytes(bytes), money(amountMicro, unit)])
   )

@@ -1,5 +1,6 @@
 /** Tests how owners are admitted, rejected and removed, and how they leave. */
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { peerText } from '../../../../node/commands/ctl/rewards/format.ts'
 import { signRecord, verifyRecord } from '../../../../src/features/rewards/ledger/records.ts'
 import { makeReport, reportHash } from '../../../../src/features/rewards/settle/report.ts'
 import { type Member, MemoryCommunity } from '../../../src/features/rewards/in-memory.ts'
@@ -158,4 +159,38 @@ it('runs the membership commands, and fails if any part of the job is not done',
   expect(await atPayer(`remove ${ann.id}`)).toMatch(/^exit code 1: .* is removed.*are not moving: repair is off/s)
   community.drains.refusal = undefined
   expect(await atPayer(`remove ${ann.id}`)).toMatch(/^\w+ is removed.*Its files are moving/s)
+})
+
+it('tells the payer how to get and admit owners', async () => {
+  const community = new MemoryCommunity()
+  onTestFinished(async () => await community.stop())
+  await community.found({ slots: 4 })
+  const atPayer = await ctlOf(community.payer)
+  expect(await atPayer('status')).toContain('No owner has applied yet. To invite one: pinswarm invite\n')
+  const ann = await community.join('ann')
+  await community.clock.advance(8000)
+  expect(await atPayer('status')).toContain('pinswarm rewards admit PEER\n')
+  expect(await (await ctlOf(ann.rewards))('status')).toContain(`\n  pinswarm rewards admit ${ann.id}\n`)
+  await atPayer(`admit ${ann.id}`)
+  expect(await atPayer('status')).not.toMatch(/pinswarm (?:invite|rewards admit)/)
+})
+
+it('explains the audits of a machine that was off, and has the details with --epoch', async () => {
+  const { community, owner, payer } = await open()
+  await owner.stop()
+  await community.runTo(1)
+  const atPayer = await ctlOf(payer)
+  const brief = await atPayer(`status ${owner.id}`)
+  expect(brief).toContain('absent: the machine was offline or unreachable\n')
+  expect(brief).not.toContain('could not dial')
+  expect(await atPayer(`status --epoch 0 ${owner.id}`)).toContain(`absent: could not dial ${owner.id}`)
+})
+
+it('lists an empty audit only if it is the newest', () => {
+  const textOf = (...verdicts: ReadonlyArray<'pass' | 'empty'>): string => {
+    const audits = verdicts.map((verdict) => ({ auditor: '', at: 0, verdict, bytes: 0, question: '', reason: '' }))
+    return peerText({ epochs: [], audits }, '', false)
+  }
+  expect(textOf('pass', 'empty')).toMatch(/Audits: 1 of 1 passed\.\n$/)
+  expect(textOf('empty', 'empty', 'pass')).toMatch(/Audits: 1 of 1 passed:\n.* \| empty\n$/)
 })
