@@ -59,9 +59,15 @@ Needs admin rights. Exits with 1 after printing the CSV if a past day was not re
     const month = flags.month || undefined
     if (month !== undefined && !monthPattern.test(month)) throw new UsageError('--month must have the form 2027-01')
     const report = await clientOf(customersApi, client, { signal }).customersUsage({ month })
-    const { unrecordedDays, pendingDays } = report
+    const { recordedDays, unrecordedDays, pendingDays } = report
     await (out.encoding === 'json' ? out.value(monthlyUsageJson.encode(report), String) : out.text(report.text))
-    if (pendingDays.length > 0) {
+    const [first] = recordedDays
+    if (first === undefined && pendingDays.length > 0) {
+      err(
+        `warning: ${report.month} is not over, and has no sample yet. A server takes one after midnight UTC, or 5 to 10 `
+          + 'minutes after it starts\n'
+      )
+    } else if (pendingDays.length > 0) {
       err(
         `warning: ${report.month} is not over, so the byte-days leave out its last ${
           plural(pendingDays.length, 'day')
@@ -69,9 +75,12 @@ Needs admin rights. Exits with 1 after printing the CSV if a past day was not re
       )
     }
     if (unrecordedDays.length > 0) {
+      // A new server cannot be told from one that was off, or has lost its samples, so this is an error in any case.
+      const mayBeNew = first !== undefined && unrecordedDays.every((date) => date < first)
       throw new Error(
         `the byte-days lack ${plural(unrecordedDays.length, 'day')} that this machine did not record. The column `
           + 'unrecorded_dates lists them. Another server may have recorded them'
+          + (mayBeNew ? `. If you had no customers before ${first}, the byte-days are complete` : '')
       )
     }
   }

@@ -57,16 +57,27 @@ test('a complete month has one sample per day, and an owner cannot become a form
 test('days that were slept through or damaged are stated, even without customers', async () => {
   const { keep, run, store, wakeOn, setTime } = await startOperator()
   setTime('2127-01-02T12:00')
-  expect(await run('customers', 'usage')).toMatchObject({ code: 1, stdout: `${header}2127-01,,,0,1,30,2127-01-01\n` })
+  expect(await run('customers', 'usage')).toEqual({
+    code: 1,
+    stdout: `${header}2127-01,,,0,1,30,2127-01-01\n`,
+    stderr: expect.stringContaining('has no sample yet')
+  })
   await keep('users/ana/a', 100_000)
-  for (const day of [2, 3, 5]) await wakeOn(`2127-01-0${day}`)
+  await wakeOn('2127-01-02')
+  expect(await run('customers', 'usage')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('If you had no customers before 2127-01-02, the byte-days are complete')
+  })
+  for (const day of [3, 5]) await wakeOn(`2127-01-0${day}`)
   const key = '/customers/usage/2127-01-03'
   const damaged = new TextDecoder().decode(await store.get(key)).replace('100000', '900000')
   await store.batch([{ type: 'put', key, value: new TextEncoder().encode(damaged) }])
   expect(await run('customers', 'usage')).toEqual({
     code: 1,
     stdout: `${header}2127-01,users/ana/,200000,2,3,26,2127-01-01 2127-01-03 2127-01-04\n`,
-    stderr: expect.stringMatching(/leave out its last 26 days[^]*lack 3 days that this machine did not record/)
+    stderr: expect.stringMatching(
+      /leave out its last 26 days[^]*lack 3 days that this machine did not record.* them\n$/
+    )
   })
 })
 
