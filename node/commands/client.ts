@@ -16,7 +16,8 @@ import type { Caller, ProgramStreams } from './ctl/program.ts'
  */
 export const clientFlags = {
   host: { ...globalFlags.host, names: [], help: 'API address of another machine' },
-  encoding: globalFlags.encoding
+  encoding: globalFlags.encoding,
+  forceHttp: { ...globalFlags.forceHttp, names: [] }
 } as const
 
 const config = text('folder', 'configuration and data folder', 'c')

@@ -3,7 +3,7 @@ import { version } from '../../../src/base/version.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { Command, Program } from '../cli/command.ts'
 import { unknownCommandText, usageText } from '../cli/errors.ts'
-import { UsageError } from '../cli/flags.ts'
+import { dashed, UsageError } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
 import { clientCommands, clientFlags } from '../client.ts'
@@ -85,7 +85,8 @@ terminal for the commands.`,
     ['restore /mnt/backup', 'bring them back, also into a new cluster'],
     ['get --backup /mnt/backup photos', 'read one of them, without a cluster']
   ],
-  notes: `--config works before and after a command. So do --host and --enc, for the commands that contact a machine.
+  notes:
+    `--config works before and after a command. So do --host, --enc and --force-http, for the commands that contact a machine.
 
 The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`. They take these options only before their command.`,
   commands: {
@@ -128,7 +129,7 @@ export async function runStart (args: readonly string[], streams: ProcessContext
     const misplaced = Object.keys(clientFlags).find((key) => givenGlobals.has(key))
     if (misplaced !== undefined) {
       const reason = words.length === 0 ? 'needs a command, such as status' : `cannot be used with '${words.join(' ')}'`
-      streams.err(usageText(startProgram.name, words, new UsageError(`--${misplaced} ${reason}`)))
+      streams.err(usageText(startProgram.name, words, new UsageError(`--${dashed(misplaced)} ${reason}`)))
       return 1
     }
     if (selected.run === undefined) {

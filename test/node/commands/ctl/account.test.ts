@@ -64,6 +64,14 @@ async function setUp ({ hasAccount = true, maxBytes = 1e7 } = {}) {
   return { family, computer, ana, flagsFor }
 }
 
+it('accepts --force-http after the command, and needs it for plain HTTP', async () => {
+  const { family, ana } = await setUp()
+  const person = new Person(family, await temporaryFolder(), family.hosts.length - 1)
+  Object.assign(person.env, ana.env)
+  expect(await person.run('account')).toMatchObject({ code: 1, stderr: expect.stringContaining('add --force-http') })
+  expect(await person.succeed('account', '--force-http')).toContain('You have no files')
+})
+
 it('shows the account, and waits for the copies', async () => {
   const { family, ana } = await setUp()
   expect(await ana.succeed('account')).toContain('You have no files')
