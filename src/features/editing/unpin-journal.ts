@@ -83,7 +83,7 @@ class UnpinJournal {
 
   constructor (components: Components) {
     this.#components = components
-    this.#cursor = this.#prefix = `${components.records.layout.indexes}u/`
+    this.#cursor = this.#prefix = `${components.records.layout.unpins}/`
     this.#sleeper = new Wakeable(components.clock)
     components.pinset.journal = (changes, batch) => {
       for (const change of changes) this.#record(change, batch)

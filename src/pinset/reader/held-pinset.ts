@@ -34,9 +34,6 @@ export const giveUpAdvice =
 export const partialPinsetReason =
   `this machine has received only a part of the pinset. Connect it to a server that has the rest. ${giveUpAdvice}`
 
-/** Returns the start of the store keys of the held changes. @internal */
-export const heldPrefix = ({ indexes }: Records['layout']): string => `${indexes}h`
-
 /** A pin, or all pins with a name. @internal */
 export type HeldTarget = { readonly cid: CID } | { readonly pinName: string }
 
@@ -66,7 +63,7 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
   }
 
   get #prefix (): string {
-    return heldPrefix(this.stored.records.layout)
+    return this.stored.records.layout.held
   }
 
   /** Returns true if a change that is newer than the replay has decided this CID. */

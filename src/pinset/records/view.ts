@@ -23,7 +23,10 @@ export interface View<T extends object> {
   /** Decodes a value. If this returns undefined, the value is stored but not listed. */
   readonly read: (key: string, value: Uint8Array) => T | undefined
   readonly part: (item: T) => Part
-  /** Returns an item's index entries. Only the differences from the previous item's entries are written. */
+  /**
+   * Returns an item's index entries. Only the differences from the previous item's entries are written. An entry must
+   * not start with `h` or `u`, which `layout.ts` reserves.
+   */
   readonly entries: (key: string, item: T) => readonly string[]
 }
 

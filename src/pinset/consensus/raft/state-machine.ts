@@ -5,10 +5,9 @@ import { decode, encode, struct, uint } from '../../../base/encoding/msgpack/msg
 import { prefixRange, type Store, type StoreOperation } from '../../../base/store/store.ts'
 import { asStored } from '../../../model/pin/pin-json.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
-import { heldPrefix } from '../../reader/held-pinset.ts'
 import { pinView } from '../../reader/pin-view.ts'
 import { type ItemChange, recordEffects } from '../../records/effects.ts'
-import { recordLayout } from '../../records/layout.ts'
+import { outlivesView, recordLayout } from '../../records/layout.ts'
 import { decodeRecord, readRecord } from '../../records/record.ts'
 import type { Records } from '../../records/records.ts'
 import type { RaftLog } from './core/log.ts'
@@ -35,6 +34,8 @@ interface Progress {
   readonly count: number
 }
 const progressSchema = struct<Progress>('progress', { view: ['v', uint], applied: ['a', uint], count: ['c', uint] })
+/** Stands for the version of the view if the record of the progress cannot be read. */
+const corruptView = 0
 const noProgress: Progress = { view: pinView.version, applied: 0, count: 0 }
 
 interface KeyChange {
@@ -98,7 +99,7 @@ export class StateMachine implements Records {
         'the record of which Raft log entries were applied to the pinset is corrupt:',
         errorText(error)
       )
-      this.#progress = { ...noProgress, view: 0 }
+      this.#progress = { ...noProgress, view: corruptView }
     }
   }
 
@@ -113,16 +114,17 @@ export class StateMachine implements Records {
    */
   async repair (log: RaftLog): Promise<void> {
     const mark = await this.store.get(redoKey)
-    if (mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view === pinView.version) return
+    const isIntact = mark === undefined && this.store.mayHaveGaps !== true && this.#progress.view !== corruptView
+    if (isIntact && this.#progress.view === pinView.version) return
     const committed = mark === undefined ? this.applied : decode(uint, mark)
     this.#components.log.info('rebuilding the pinset from the snapshot and the Raft log')
     // Check that the snapshot is readable before deleting anything.
     if (log.base.index > 0) await this.#components.snapshots.read(log.snapshot, async () => {})
     await this.markForRedo(committed)
     // The held changes stay. The rebuild ends in the middle of an interrupted replay, at a state that nobody may act on.
-    const held = heldPrefix(raftLayout)
+    const isKept = (key: string): boolean => isIntact ? outlivesView(raftLayout, key) : key.startsWith(raftLayout.held)
     for await (const keys of this.store.keys(prefixRange('/r/'))) {
-      await this.store.batch(keys.filter((key) => !key.startsWith(held)).map((key) => ({ type: 'del', key })))
+      await this.store.batch(keys.filter((key) => !isKept(key)).map((key) => ({ type: 'del', key })))
     }
     this.#progress = noProgress
     while (this.applied < committed) await this.advance(log, committed)

@@ -7,6 +7,7 @@ import { ForeignRecordsError, StoreError } from '../../../base/store/errors.ts'
 import type { Store, StoreOperation } from '../../../base/store/store.ts'
 import { prefixRange } from '../../../base/store/store.ts'
 import { entryOperation } from '../../records/effects.ts'
+import { outlivesView } from '../../records/layout.ts'
 import { decodeRecord, encodeRecord } from '../../records/record.ts'
 import type { View } from '../../records/view.ts'
 import type { Rules } from '../rules.ts'
@@ -213,7 +214,7 @@ export async function clearMap<T extends object> (storage: MapStorage<T>): Promi
 async function renewView<T extends object> (storage: MapStorage<T>, state: MapState): Promise<MapState> {
   const { store, layout, view } = storage
   for await (const keys of store.keys(prefixRange(layout.indexes))) {
-    await store.batch(keys.map((key) => ({ type: 'del', key })))
+    await store.batch(keys.filter((key) => !outlivesView(layout, key)).map((key) => ({ type: 'del', key })))
   }
   let items = 0
   for await (const chunk of store.entries(prefixRange(layout.records))) {

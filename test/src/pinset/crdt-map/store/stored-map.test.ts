@@ -329,6 +329,10 @@ describe('the store format', () => {
     await map.commit(
       () => [putOf(1, 'one'), put({ ...testPin(2, { name: 'two', expireAt: 1_800_000_000_000 }), type: 'meta-pin' })]
     )
+    const indexKeys = (await collect(store.keys({ gte: '/c/x/', lt: '/c/x0' }))).flat()
+    // Held changes and pending unpins cannot be derived from the values, so they must stay.
+    const kept = ['/c/x/h', '/c/x/h/key', '/c/x/u/00000000000000001/key', '/c/x/u/key']
+    await store.batch(kept.map((key) => ({ type: 'put', key, value: new Uint8Array(0) })))
     const before = (await collect(store.entries({}))).flat().map(([key, value]) => [key, hex(value)])
     const operations: StoreOperation[] = [
       { type: 'put', key: layout.format, value: json({ store: 1, view: 0 }) },
@@ -337,9 +341,7 @@ describe('the store format', () => {
     for (const [key, value] of (await collect(store.entries({ gte: '/c/v/', lt: '/c/v0' }))).flat()) {
       operations.push({ type: 'put', key, value: encodeRecord({ ...decodeRecord(value), part: undefined }) })
     }
-    for (const key of (await collect(store.keys({ gte: '/c/x/', lt: '/c/x0' }))).flat()) {
-      operations.push({ type: 'del', key })
-    }
+    for (const key of indexKeys) operations.push({ type: 'del', key })
     await store.batch(operations)
     expect(await collect(map.pinset.lines())).toEqual([])
     const again = await openMap(store)
