@@ -5,6 +5,7 @@ import { printableLines } from '../../src/base/encoding/printable.ts'
 import { isSupervised } from '../autostart/supervised.ts'
 import { defaultColumns } from '../commands/cli/wrap.ts'
 import { runVariable, stopGrace } from '../features/jobs/job.ts'
+import { explainedText } from '../system/file-errors.ts'
 
 /**
  * Returns true if the process runs in a container. A container's output is saved to a log even if stdout is a terminal.
@@ -40,7 +41,7 @@ const exitCodeOf = (code: number): number =>
 function onOutError (error: NodeJS.ErrnoException): void {
   if (isServing || outError !== undefined) return
   outError = error
-  if (error.code !== 'EPIPE') process.stderr.write(`error: failed to write to stdout: ${error.message}\n`)
+  if (error.code !== 'EPIPE') process.stderr.write(`error: failed to write to stdout: ${explainedText(error)}\n`)
   if (onlyPrints) process.exit(exitCodeOf(0))
 }
 

@@ -2,13 +2,17 @@
 import { randomBytes } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { open, readFile, rm, stat } from 'node:fs/promises'
+import { constants } from 'node:os'
 import { dirname } from 'node:path'
 import { ownerOf } from './chown.ts'
 import { rename } from './rename.ts'
 
 /** Returns the code of a failed system call, such as `ENOENT` or `EACCES`. */
-export const codeOf = (error: unknown): string | undefined =>
-  error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
+export function codeOf (error: unknown): string | undefined {
+  if (!(error instanceof Error && 'code' in error && typeof error.code === 'string')) return undefined
+  // libuv has no name for an exceeded quota, so Node reports it as an unknown system error.
+  return 'errno' in error && error.errno === -constants.errno.EDQUOT ? 'EDQUOT' : error.code
+}
 
 /**
  * Returns true if an error means that too many files are open. It does not indicate a fault of the file or its disk.

@@ -62,6 +62,16 @@ export const lacksListener = (text: string): boolean => /connect (?:ECONNREFUSED
 /** Names a command's flag instead of the query parameter in the REST API's message for a search that has timed out. */
 export const withSearchFlag = (text: string): string => text.replace(/the timeout parameter$/, '--search-timeout')
 
+/** Replaces Go's words for a timeout in a message, which pinswarm servers also send. */
+export const withPlainTimeout = (text: string): string => text.replaceAll('context deadline exceeded', 'timed out')
+
+/** Replaces Go's error for an invalid duration at the end of a message, and says what to write. */
+export const withDurationAdvice = (text: string): string =>
+  text.replace(
+    /time: (?:invalid|missing unit in|unknown unit "[^"]*" in) duration ("[^"]*")$/,
+    '$1 is not a duration. Write a number with the unit s, m, h or d, as in 30m, 6h or 7d'
+  )
+
 /** Reads the numbers in Go's message for `not_enough_peers`. */
 export function peerCountsIn (text: string): { readonly needed: number, readonly available: number } | undefined {
   const [, needed, available] = /least: (\d+)\..*candidates: (\d+)\./s.exec(text.slice(0, maxLength)) ?? []

@@ -1,18 +1,20 @@
 /** Formats errors for stderr. Messages carry no prefix: it is added here, in the style of the program. */
-import { errorText } from '../../../src/base/component.ts'
+import { withDurationAdvice } from '../../../src/base/foreign-errors.ts'
+import { explainedText } from '../../system/file-errors.ts'
+import { commandAdvice } from './advice.ts'
 import type { Command } from './command.ts'
 import { isPinswarm } from './command.ts'
 import { StepError, UsageError } from './flags.ts'
 import { UnknownFlagError } from './parse.ts'
-import { commandAdvice, didYouMean, similarCommands, similarNames } from './suggest.ts'
+import { didYouMean, similarCommands, similarNames } from './suggest.ts'
 
 /**
  * Formats an error as `error: MESSAGE` for `pinswarm`. The other programs use the formats of the Go implementation:
  * `error STEP: REASON` or `error : MESSAGE`.
  */
 export function errorLine (program: string, error: unknown): string {
-  if (isPinswarm(program)) return `error: ${errorText(error)}`
-  return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${errorText(error)}`
+  if (isPinswarm(program)) return `error: ${withDurationAdvice(explainedText(error))}`
+  return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${explainedText(error)}`
 }
 
 function unknownOption ({ flag, known }: UnknownFlagError): string {

@@ -20,7 +20,7 @@ export function similarNames (given: string, names: readonly string[]): readonly
     (name) => name === typed,
     (name) => typed.length > 1 && isWithin(typed, name, 1),
     (name) => typed.length > 2 && name.startsWith(typed),
-    (name) => typed.length > 4 && isWithin(typed, name, 2)
+    (name) => typed.length > 4 && typed[0] === name[0] && isWithin(typed, name, 2)
   ]
   return criteria.map((matches) => names.filter(matches)).find((found) => found.length > 0) ?? []
 }
@@ -29,11 +29,27 @@ export function similarNames (given: string, names: readonly string[]): readonly
 const synonyms = new Map(
   Object.entries({
     list: 'ls',
+    dir: 'ls',
+    find: 'ls',
+    search: 'ls',
+    del: 'rm',
+    erase: 'rm',
     remove: 'rm',
     delete: 'rm',
     unpin: 'rm',
     upload: 'add',
+    put: 'add',
     download: 'get',
+    fetch: 'get',
+    info: 'status',
+    stat: 'status',
+    stats: 'status',
+    df: 'status',
+    du: 'status',
+    space: 'status',
+    usage: 'status',
+    nodes: 'peers',
+    members: 'peers',
     machines: 'peers',
     start: 'on',
     enable: 'on',
@@ -42,33 +58,22 @@ const synonyms = new Map(
   })
 )
 
-const toStart = "To start the server, run pinswarm without a command. To start it in the background, use 'autostart on'"
+/** Matches the commands that can destroy data, or that only repair a database. They are suggested only in their group. */
+const unsuggested = /^(?:state|store|secret|pin erase|service (?:state|store|secret|identity|member-list))\b/
 
-/** The advice for commands that `pinswarm` lacks, and for which a command with a similar name would be wrong. */
-export const commandAdvice: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    'start': toStart,
-    'run': toStart,
-    'serve': toStart,
-    'stop': "To stop the server, press Ctrl-C in its terminal. If it runs in the background, use 'autostart off'",
-    'restart':
-      "To restart the server, press Ctrl-C in its terminal, and start it again. If it runs in the background, use 'autostart on'",
-    'name share': "Did you mean 'share'?",
-    'name get': "Did you mean 'get'?",
-    'name cat': "Did you mean 'cat'?",
-    'name publish': "Did you mean 'publish'?",
-    'name add': "Did you mean 'publish' or 'name put'?",
-    'peers add': "Did you mean 'invite'?"
-  })
-)
-
-/** Returns the commands in or below `group` that `given` may have meant, such as `pin rm` for `delete`. */
+/**
+ * Returns the commands in or below `group` that `given` may have meant, such as `rm` for `delete`. A command of a
+ * subgroup must have exactly that name, because some name of the whole tree is similar to almost any word.
+ */
 export function similarCommands (given: string, group: Command): readonly string[] {
-  const paths = allCommands(group).slice(1).map(([words]) => words)
-  const names = similarNames(synonyms.get(given) ?? given, paths.flatMap((words) => words.slice(-1)))
-  const found = paths.filter((words) => names.includes(words.at(-1) ?? ''))
+  const wanted = synonyms.get(given) ?? given
+  const [own, paths] = [Object.keys(group.commands ?? {}), allCommands(group).map(([words]) => words)]
+  if (own.includes(wanted)) return [wanted]
+  const found = paths.filter((words) => [given, wanted, `${given}s`].includes(words.at(-1) ?? ''))
+    .filter((words) => words.length === 1 || !unsuggested.test(words.join(' ')))
   const depth = Math.min(...found.map((words) => words.length))
-  return found.filter((words) => words.length === depth).map((words) => words.join(' '))
+  const nearest = found.filter((words) => words.length === depth).map((words) => words.join(' '))
+  return nearest.length > 0 ? nearest : similarNames(given, own)
 }
 
 /** Returns a question to append to an error message, or an empty string if there are no suggestions. */

@@ -1,5 +1,4 @@
 /** Flags whose value is a duration. */
-import { errorText } from '../../../src/base/component.ts'
 import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
 import { type Flag, UsageError } from './command.ts'
 
@@ -17,7 +16,7 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
     try {
       ms = /^\d+$/.test(given) ? Number(given) * 1000 : parseDuration(given)
     } catch (cause) {
-      throw invalid(errorText(cause), cause)
+      throw invalid('write a number with the unit s, m, h or d, as in 90s, 30m, 6h or 7d', cause)
     }
     if (ms < 0) throw invalid('must not be negative')
     return ms

@@ -5,7 +5,7 @@ import { errorText } from '../../../src/base/component.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Candidates } from '../../../src/base/errors.ts'
-import { withSearchFlag } from '../../../src/base/foreign-errors.ts'
+import { withPlainTimeout, withSearchFlag } from '../../../src/base/foreign-errors.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
 import { StepError, UsageError } from '../cli/flags.ts'
@@ -72,6 +72,9 @@ const tooFewMachines = `Too few machines can store the requested copies. Request
 start the machines that are offline, or add one with \`pinswarm invite\`.
 `
 
+const afterTimeout = `The cluster keeps trying. \`pinswarm status\` shows the progress, and any offline machines.
+`
+
 async function reportApiError (
   { code, errorCode, message, candidates, cause }: ApiError,
   { program, words, encoding, hasSearchTimeout }: FailedCommand,
@@ -84,7 +87,7 @@ async function reportApiError (
   const brief = candidates === undefined ? shown : shown.replace(' See logs for more info.', '')
   // The `rewards` commands of a follower have no counterpart in Go.
   const text = isPinswarm(program) || program.startsWith('ipfs-cluster-follow')
-    ? `${errorLine('pinswarm', brief)}\n${formatCandidates('Machines', candidates)}${
+    ? `${errorLine('pinswarm', withPlainTimeout(brief))}\n${formatCandidates('Machines', candidates)}${
       errorCode === 'not_enough_peers' ? tooFewMachines : ''
     }${isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''}`
     : `An error occurred:\n  Code: ${code}\n  Message: ${shown}\n${formatCandidates('Peers', candidates)}`
@@ -117,6 +120,7 @@ export async function reportError (error: unknown, command: FailedCommand, strea
   }
   const [timedOut, waitFailed] = [named(error, 'WaitTimeoutError'), named(error, 'WaitFailedError')]
   const line = errorLine(program, timedOut || waitFailed ? new StepError('waiting for pin status', error) : error)
-  streams.err(`${printable(line)}\n${waitFailed ? formatPeerErrors(error as WaitFailedError) : ''}`)
+  const text = `${printable(line)}\n${waitFailed ? formatPeerErrors(error as WaitFailedError) : ''}`
+  streams.err(isPinswarm(program) ? `${withPlainTimeout(text)}${timedOut ? afterTimeout : ''}` : text)
   return timedOut ? exitCodes.waitTimeout : exitCodes.local
 }

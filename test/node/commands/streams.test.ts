@@ -50,7 +50,10 @@ test.runIf(existsSync(full))('a command reports the error and fails if stdout is
   })
   closeSync(stdout)
   const [stderr, [code]] = await Promise.all([text(child.stderr ?? Readable.from([])), once(child, 'exit')])
-  expect([stderr, code]).toEqual(['error: failed to write to stdout: ENOSPC: no space left on device, write\n', 1])
+  expect([stderr, code]).toEqual([
+    expect.stringMatching(/^error: failed to write to stdout: write: no space left.*Free some/),
+    1
+  ])
 })
 
 test.runIf(existsSync(full))('a follower continues starting if stdout is on a full disk', async () => {

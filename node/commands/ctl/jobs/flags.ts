@@ -8,13 +8,21 @@ import { duration } from '../duration-flags.ts'
 
 const [minInterval, maxInterval] = [60_000, 366 * 86_400_000]
 const interval = duration(
-  "run now, and let this machine's server repeat the command at this interval, such as 1h or 1d"
+  "run now, and let this machine's server repeat the command at this interval, such as 6h, 1d or weekly"
 )
+const intervalWords = new Map([
+  ['hourly', '1h'],
+  ['hour', '1h'],
+  ['daily', '1d'],
+  ['day', '1d'],
+  ['weekly', '7d'],
+  ['week', '7d']
+])
 
 export const everyFlag = ifGiven<number>({
   ...interval,
-  read: (...args) => {
-    const ms = Math.round(interval.read(...args))
+  read: (given, ...rest) => {
+    const ms = Math.round(interval.read(intervalWords.get(given.toLowerCase()) ?? given, ...rest))
     if (ms < minInterval) throw new UsageError('--every must be at least 1m. Give a unit, as in 30m, 6h or 1d')
     if (ms > maxInterval) throw new UsageError('--every must be at most 366d')
     return ms

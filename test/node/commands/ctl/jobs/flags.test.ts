@@ -14,6 +14,14 @@ it.for(jobKinds)('has a rule for every flag of %s', (kind) => {
   expect(Object.keys(flagRules[kind]).sort()).toEqual(Object.keys(flags[kind]).sort())
 })
 
+it('reads --every daily, and says what to write for another word', () => {
+  expect(
+    ['hourly', 'Daily', 'weekly'].map((word) => intervalText(Number(valuesOf('backup', ['--every', word])['every'])))
+  )
+    .toEqual(['1h', '1d', '7d'])
+  expect(() => valuesOf('backup', ['--every', 'monthly'])).toThrow('as in 90s, 30m, 6h or 7d')
+})
+
 it('repeats only the flags of a publish that say what to publish, and where', () => {
   const saved = ['--name=a=b', '--site=x.org', '--share', '--exclude=-x', '--exclude=a b', '--max-size=5MB']
   const once = '--keep=0 --keep-for=1.5h --copies=2-3 --allow-hidden=.a --allow-shrink --full --merge=false --wait '
@@ -42,6 +50,6 @@ it.for(['1m', '90s', '90m', '36h', '366d'])('prints the interval %s as it was gi
   expect(intervalText(Number(valuesOf('backup', ['--every', text])['every']))).toBe(text)
 })
 
-it.for(['0', '1', '59s', '367d', 'daily'])('refuses the interval %s', (text) => {
+it.for(['0', '1', '59s', '367d', 'monthly'])('refuses the interval %s', (text) => {
   expect(() => valuesOf('backup', ['--every', text])).toThrow(/-every/)
 })

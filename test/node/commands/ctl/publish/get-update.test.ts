@@ -155,6 +155,15 @@ it('keeps a file that it cannot read, or whose version is unreadable', async () 
   expect(filesIn(out)).toEqual({ a: 'one' })
 })
 
+it.runIf(fs.existsSync('/dev/full'))('explains a full disk', async () => {
+  const { publish, update } = await setUp()
+  await publish({ a: 'one' })
+  const { createWriteStream } = fs
+  vi.spyOn(fs, 'createWriteStream').mockImplementation(() => createWriteStream('/dev/full'))
+  syncBuiltinESMExports()
+  expect(await update('docs')).toMatchObject(failure('error: write: no space left on the local disk. Free some space'))
+})
+
 it('continues an interrupted download, and removes only the temporary files of ended processes', async () => {
   const { publish, run, update, parent, out, onContent, cidOf } = await setUp()
   await publish({ a: 'one', b: 'two' })
