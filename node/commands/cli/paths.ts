@@ -1,6 +1,7 @@
 /**
- * Expands `~` and wildcards in paths on Windows, whose shells leave that to the program. The help of a command decides
- * which words are paths: those with a placeholder such as `<path>`, `<file>` or `<folder>`.
+ * Expands `~` and wildcards in paths on Windows, whose shells leave that to the program. Other shells leave `~` in
+ * `--flag=~/file` and in quotes, so it is expanded in flags on every system. The help of a command decides which words
+ * are paths: those with a placeholder such as `<path>`, `<file>` or `<folder>`.
  */
 import { type Dirent, existsSync, readdirSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -20,6 +21,10 @@ function expandPath (word: string): string {
   const path = word.endsWith('"') && !existsSync(word) ? word.slice(0, -1) : word
   return /^~(?:$|[\\/])/.test(path) && !existsSync(path) ? homedir() + path.slice(1) : path
 }
+
+/** Expands `~/`, unless the working directory has a folder named `~`. */
+const expandHome = (word: string): string =>
+  word.startsWith('~/') && !existsSync('~') ? homedir() + word.slice(1) : word
 
 /** Compiles one segment of a pattern. As in cmd, case is ignored, and `*.*` also matches names without a dot. */
 function matcherOf (segment: string): RegExp {
@@ -83,9 +88,10 @@ export function expandArguments (args: readonly string[], usage = ''): readonly 
 }
 
 /** Expands the values of the flags that take paths. */
-export function expandFlags (values: Parsed['values'], flags: Flags): Parsed['values'] {
+export function expandFlags (values: Parsed['values'], flags: Flags, platform: NodeJS.Platform): Parsed['values'] {
+  const expand = platform === 'win32' ? expandPath : expandHome
   const expanded = (value: unknown): unknown =>
-    Array.isArray(value) ? value.map(expanded) : typeof value === 'string' ? expandPath(value) : value
+    Array.isArray(value) ? value.map(expanded) : typeof value === 'string' ? expand(value) : value
   return Object.fromEntries(
     Object.entries(values).map(([key, value]) => [
       key,

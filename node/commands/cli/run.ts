@@ -121,11 +121,12 @@ export async function runProgram<C> (
       } else if (first === 'help' || first === 'h') rest = [...others, '--help']
       else break
     }
-    if (platform === 'win32') {
-      const values = expandFlags(parsed.values, { ...program.flags, ...command.flags })
-      parsed = { ...parsed, values, args: expandArguments(parsed.args, command.usage) }
-      globals = expandFlags(globals, program.flags ?? {})
+    parsed = {
+      ...parsed,
+      values: expandFlags(parsed.values, { ...program.flags, ...command.flags }, platform),
+      args: platform === 'win32' ? expandArguments(parsed.args, command.usage) : parsed.args
     }
+    globals = expandFlags(globals, program.flags ?? {}, platform)
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
     streams.err(usageText(program.name, words, error))

@@ -30,7 +30,7 @@ async function parse (args: readonly string[], platform: NodeJS.Platform = 'win3
   return result
 }
 
-test('expands ~ in the arguments and flags that are local paths, and only on Windows', async () => {
+test('expands ~ in the arguments and flags that are local paths, but in arguments only on Windows', async () => {
   const home = await homeWith()
   const add = ['-c', '~/data', 'add', '--ignore-file=~\\rules', '--name', '~', '~', '~draft', '~/My Files"']
   expect(await parse(add)).toMatchObject({
@@ -38,7 +38,9 @@ test('expands ~ in the arguments and flags that are local paths, and only on Win
     flags: { ignoreFile: [`${home}\\rules`], name: '~' },
     globals: { config: `${home}/data` }
   })
-  expect(await parse(add, 'linux')).toMatchObject({ args: add.slice(-3), globals: { config: '~/data' } })
+  expect(await parse(add, 'linux')).toMatchObject({ args: add.slice(-3), globals: { config: `${home}/data` } })
+  expect(await parse(['share', '--ipns-key=~/.ipfs/config', '~/a'], 'linux'))
+    .toMatchObject({ args: ['~/a'], flags: { ipnsKey: `${home}/.ipfs/config` } })
   expect(await parse(['get', '~/a', '-o', '~/b'])).toMatchObject({ args: ['~/a'], flags: { output: `${home}/b` } })
   expect(await parse(['backup', '~/a', '~/*'])).toMatchObject({ args: [`${home}/a`, '~/*'] })
   expect(await parse(['publish', '~/a'])).toMatchObject({ args: [`${home}/a`] })
