@@ -1,4 +1,5 @@
 /** Creates, recognizes and locks the folder of a backup. docs/reference/backup-rules.md describes its format. */
+import { existsSync } from 'node:fs'
 import { access, constants, mkdir, readdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { AbortOptions } from '../../../src/base/component.ts'
@@ -9,6 +10,23 @@ import { CarArchive } from './car-archive.ts'
 
 const [markerName, marker] = ['format', 'pinswarm backup 1']
 
+/** The folder is missing, or has no backup. */
+export class NoBackupError extends Error {
+  override name = 'NoBackupError'
+}
+
+/** Matches URLs, and targets of scp, rclone and restic such as `ana@nas:backup`, but no drive letter or time of day. */
+const remoteTarget = /^[\w.@+-]{2,}(?:(?<!\d):|:(?!\d))/
+
+/** Throws if `folder` is meant as a remote place. It would otherwise be created as a local folder of that name. */
+export function requireLocalFolder (folder: string): void {
+  if (!remoteTarget.test(folder) || existsSync(folder)) return
+  // The target is not quoted, because a URL may contain a password.
+  throw new Error(
+    'a backup must be a local folder, and cannot be a URL or a remote target. Use a folder, and copy it with a program such as rclone or rsync, or mount the remote storage. If a local folder has a colon in its name, start its path with ./'
+  )
+}
+
 async function create (folder: string): Promise<void> {
   const parent = dirname(resolve(folder))
   // Missing parents are not created, because they usually mean that a disk is not mounted.
@@ -16,7 +34,10 @@ async function create (folder: string): Promise<void> {
     if (codeOf(cause) === 'ENOENT') throw new Error(`${parent} does not exist. Mount the disk, or create it`, { cause })
     if (codeOf(cause) !== 'EEXIST') throw cause
   })
-  const names = await readdir(folder)
+  const names = await readdir(folder).catch((cause: unknown) => {
+    if (codeOf(cause) !== 'ENOTDIR') throw cause
+    throw new Error(`${folder} is a file, but a backup is a folder. Choose a new or empty folder`, { cause })
+  })
   if (names.includes(markerName)) return
   if (names.some((name) => !/^(?:\..*|lost\+found|format\.\w+\.tmp)$/.test(name))) {
     throw new Error(`${folder} has other files, and is not a backup. Choose a new or empty folder`)
@@ -26,14 +47,15 @@ async function create (folder: string): Promise<void> {
 
 /** Returns the subfolder that holds the file lists. Throws unless `folder` is a backup that this version can read. */
 export async function listFolderOf (folder: string): Promise<string> {
+  requireLocalFolder(folder)
   const path = join(folder, markerName)
-  const format = (await readIfExists(path))?.trim()
-  if (format === marker) return join(folder, 'pins')
-  throw new Error(
-    format === undefined
-      ? `${folder} is not a backup. Give the folder that "backup" wrote to`
-      : `${path} does not say "${marker}". If a newer version wrote this backup, upgrade pinswarm`
-  )
+  const format = await readIfExists(path).catch((cause: unknown) => {
+    if (codeOf(cause) !== 'ENOTDIR') throw cause
+    return undefined
+  })
+  if (format === undefined) throw new NoBackupError(`${folder} is not a backup. Give the folder that "backup" wrote to`)
+  if (format.trim() === marker) return join(folder, 'pins')
+  throw new Error(`${path} does not say "${marker}". If a newer version wrote this backup, upgrade pinswarm`)
 }
 
 /**

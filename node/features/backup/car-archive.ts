@@ -38,6 +38,8 @@ export interface DamagedCar {
   readonly path: string
   /** The number of blocks in this file that cannot be read and have no intact copy in another file. */
   readonly lost: number
+  /** Whether any block of this file can still be read. */
+  readonly hasIntactBlocks: boolean
 }
 
 export interface FilePart {
@@ -182,9 +184,10 @@ export class CarArchive implements BlockArchive {
     }
     if (entries.some(({ isDamaged }, at) => isDamaged !== before[at]?.isDamaged)) await this.#saveIndex(file, entries)
     const lost = entries.filter(({ cid, isDamaged }) => isDamaged && this.stat(cid) === undefined).length
+    const hasIntactBlocks = entries.some(({ isDamaged }) => !isDamaged)
     return {
       end: Math.min(end, endOf(entries.at(-1))),
-      damage: isStandard || entries.length === 0 ? undefined : { path: this.#pathOf(file), lost }
+      damage: isStandard || entries.length === 0 ? undefined : { path: this.#pathOf(file), lost, hasIntactBlocks }
     }
   }
 

@@ -7,7 +7,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { BackupFile } from '../../../../src/features/backup/archive.ts'
 import { backUpFile, backupFileOf, backUpRoots } from '../../../../src/features/backup/back-up.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
-import { listFolderOf, withArchive } from '../../../features/backup/backup-folder.ts'
+import { listFolderOf, requireLocalFolder, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, listsIn, saveList, snapshotAt } from '../../../features/backup/file-lists.ts'
 import { recordFailures } from '../../../features/backup/uncopied.ts'
 import { codeOf } from '../../../system/files.ts'
@@ -178,6 +178,7 @@ The exit code is 0 only if every file is complete. --verify checks all snapshots
     const { args: [folder = '', ...names], flags } = context
     const hasFilter = filterOf(flags) !== undefined
     if (folder === '') throw new UsageError('give the folder of the backup, as in: backup /mnt/usb/cluster')
+    requireLocalFolder(folder)
     if (names.length > 0 && hasFilter) throw new UsageError('give either names or a filter')
     if (flags.verify && (names.length > 0 || hasFilter)) {
       throw new UsageError('--verify checks the whole backup, and takes no selection')

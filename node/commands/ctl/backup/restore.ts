@@ -1,4 +1,5 @@
 /** `pinswarm restore`. */
+import { isAbsolute } from 'node:path'
 import { selectionQuery } from '../../../../src/api/client/requests/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
@@ -7,8 +8,10 @@ import { ArchiveCheck } from '../../../../src/features/backup/archive-check.ts'
 import { pinToJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { meets } from '../../../../src/model/pin/selection.ts'
-import { listFolderOf, withArchive } from '../../../features/backup/backup-folder.ts'
+import { listFolderOf, NoBackupError, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn } from '../../../features/backup/file-lists.ts'
+import { isPinswarm } from '../../cli/command.ts'
+import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
@@ -113,6 +116,17 @@ async function listFiles (
   if (damaged.size > 0) throw damagedList()
 }
 
+/** Throws unless `folder` is a backup. It may be the name of a file that was just removed. */
+async function requireBackup ({ program, sameMachine }: Context, folder: string): Promise<void> {
+  await listFolderOf(folder).catch((cause: unknown) => {
+    if (!(cause instanceof NoBackupError)) throw cause
+    const advice = isPinswarm(program) && !isAbsolute(folder)
+      ? `To bring back a removed file instead, run: ${sameMachine} pin restore ${quoted(folder)}`
+      : `To list the removed files that need no backup, run: ${sameMachine} pin restore --list`
+    throw new UsageError(`${cause.message}. ${advice}`, { cause })
+  })
+}
+
 export const restore = command({
   usage: '<folder> [NAME|CID]…',
   description:
@@ -137,6 +151,7 @@ To undo a recent removal without a backup, use "pin restore".`,
   run: async (context) => {
     const { args: [folder = ''], flags } = context
     if (folder === '') throw new UsageError('give the folder of the backup, as in: restore /mnt/usb/cluster')
+    await requireBackup(context, folder)
     if (flags.snapshots) return await listSnapshots(context, folder)
     const snapshot = await chooseSnapshot(folder, flags.snapshot)
     if (flags.snapshot === 0) await warnOfLarger(context, folder, snapshot)

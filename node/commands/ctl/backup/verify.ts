@@ -31,11 +31,12 @@ export function damagedText ({ list, copy }: ListFindings['damaged'][number]): s
 export const lostListText = (record: string): string =>
   `the list of files beside ${record} is missing. To give up that snapshot, delete this file too`
 
-export function carText ({ path, lost }: DamagedCar): string {
-  const rest = lost === 0
-    ? 'but the backup has all of its blocks intact'
-    : `and ${plural(lost, 'block is', 'blocks are')} lost`
-  return `${path} is damaged or missing, ${rest}`
+export function carText ({ path, lost, hasIntactBlocks }: DamagedCar): string {
+  if (lost > 0) return `${path} is damaged or missing, and ${plural(lost, 'block is', 'blocks are')} lost`
+  const remedy = hasIntactBlocks
+    ? 'Keep this file, because its other blocks are in use. Only a backup in a new folder is free of this notice'
+    : 'To end this notice, delete this file and its .index file'
+  return `${path} is damaged or missing, but needs no repair: the backup has all of its blocks intact. ${remedy}`
 }
 
 /** Checks that the backup has all content of a snapshot. The number 0 selects all snapshots. */

@@ -106,7 +106,7 @@ export async function logPath (
   path: string,
   roleOf: (version: NameVersion) => string
 ): Promise<void> {
-  const [{ out, err, program }, { name, versions }] = [context, state]
+  const [{ out, err, sameMachine }, { name, versions }] = [context, state]
   const all = await toArray(mapInOrder(versions, async (version) => await find(context, version, path)))
   const changes = all.flatMap((found) => {
     const change = changeOf(found, all)
@@ -115,7 +115,10 @@ export async function logPath (
   if (changes.length === 0) {
     throw new UsageError(
       `no version of ${JSON.stringify(name)} has the path ${JSON.stringify(path)}. ${
-        context.backup?.hint ?? `To list the current files, run: ${program} ls -r ${quoted(name)}`
+        context.backup?.hint
+          ?? `Removed versions may still be in the bin: \`${sameMachine} pin restore --list\` lists them. To list the current files, run: ${sameMachine} ls -r ${
+            quoted(name)
+          }`
       }`
     )
   }

@@ -23,9 +23,11 @@ export function selectVersion (
   const [found, other] = id.length < tagLength ? [] : versions.filter(({ cid }) => cid.endsWith(id))
   if (found !== undefined && other === undefined) return found
   const problem = found === undefined ? 'no version' : 'several versions with the ID'
-  const remedy = backup?.hint ?? `To list its versions, run: ${program} name log ${quoted(name)}`
-  const more = found === undefined && advice !== undefined ? `\n${advice}` : ''
-  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}${more}`)
+  const log = `${program} name log ${quoted(name)}`
+  const remedy = found === undefined && advice !== undefined
+    ? `\`${log}\` lists its versions. ${advice}`
+    : backup?.hint ?? `To list its versions, run: ${log}`
+  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}`)
 }
 
 /** A tree, with the reader of its blocks and their total size. */

@@ -65,7 +65,7 @@ it.for([1, 2, 3, 4, 5, 6, 7, 8])(
     await flipBit(fileOf(folder, 'car'), seededRandom(seed)() ** 4)
     const lost = (await readAll(folder)).filter((bytes) => bytes === undefined).length
     expect(lost).toBeLessThanOrEqual(1)
-    expect(await verify(folder)).toEqual([{ path: fileOf(folder, 'car'), lost }])
+    expect(await verify(folder)).toEqual([{ path: fileOf(folder, 'car'), lost, hasIntactBlocks: true }])
     await fill(folder)
     expect(await verify(folder)).toMatchObject([{ lost: 0 }])
     expect(await readAll(folder)).toEqual(blocks.map(({ bytes }) => bytes))

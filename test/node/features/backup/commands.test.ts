@@ -1,4 +1,4 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
@@ -116,6 +116,17 @@ it('does not pin a file with a damaged block, until --verify and a backup have r
     await target.ctl('restore', folder)
   ]
   expect([results.map(({ code }) => code), await target.names()]).toEqual([[4, 0, 0, 0], ['a', 'b']])
+  expect(results[2]?.error).toMatch(/000001\.car .*needs no repair.* Keep this file/)
+})
+
+it('advises deleting a CAR file only once all of its blocks are replaced', async () => {
+  const { ctl, folder } = await backedUp()
+  await writeFile(join(folder, 'blocks/000001.car'), '')
+  expect((await ctl('backup', '--verify', folder)).error).not.toContain('delete')
+  await ctl('backup', folder)
+  expect((await ctl('backup', '--verify', folder)).error).toMatch(/000001\.car .*delete this file and its \.index/)
+  for (const extension of ['car', 'index']) await rm(join(folder, `blocks/000001.${extension}`))
+  expect(await ctl('backup', '--verify', folder)).toMatchObject({ code: 0, error: '' })
 })
 
 it('restores the readable lines of a damaged list, and saves the list again', async () => {

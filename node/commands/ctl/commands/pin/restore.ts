@@ -3,7 +3,8 @@ import { plural } from '../../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import { isPinswarm } from '../../../cli/command.ts'
-import { command, text, toggle, UsageError } from '../../command.ts'
+import { quoted } from '../../../invocation.ts'
+import { command, type CtlContext, text, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
@@ -28,6 +29,20 @@ function sinceOf (given: string): string | undefined {
   return given.includes(':') ? given : `${duration('').read(given, 'since', 0)}ms`
 }
 
+/** Rethrows an error, or points to `restore` if the argument that matched no removed file is a backup. */
+async function explainBackup (
+  { sameMachine }: CtlContext,
+  [folder = '']: readonly string[],
+  cause: unknown
+): Promise<never> {
+  const { listFolderOf } = await import('../../../../features/backup/backup-folder.ts')
+  if (!(cause instanceof UsageError) || await listFolderOf(folder).then(() => false, () => true)) throw cause
+  throw new UsageError(
+    `${folder} is a backup. To bring back its files, run: ${sameMachine} restore ${quoted(folder)}`,
+    { cause }
+  )
+}
+
 export const pinRestore = command({
   usage: '[NAME|CID]…',
   description:
@@ -39,7 +54,9 @@ removal or, with --since, of all removals since then.
 
 The content survives until a garbage collection deletes it. Each file is reported with "content present" if a former
 holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
-A file with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.`,
+A file with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.
+
+To bring back the files of a backup, use "restore".`,
   examples: [
     ['pin restore --list', 'list the removed files, latest first'],
     ['pin restore QmT78z…', 'restore one file'],
@@ -75,6 +92,7 @@ A file with missing content is restored too, in case another IPFS node provides 
       return `${formatPin(asObject(pin, 'pin'))} | content ${state}${isCleared === true ? ' | expiry removed' : ''}`
     }
     const cids = await cidsToRestore(context, args, selection.since)
+      .catch(async (cause: unknown) => await explainBackup(context, args, cause))
     const pins = args.length > 0 ? cids : selection
     const failed = await printResults(client.pinRestore(pins, { dryRun, includeExpired, signal }), {
       total: cids.length,

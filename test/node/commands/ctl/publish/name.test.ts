@@ -23,6 +23,8 @@ it('lists, rolls back, changes and removes versions', async () => {
   for (const id of ['', two.id.slice(1), 'zzzzzz']) {
     expect(await run('name', 'rm', '--yes', 'docs', id)).toMatchObject(failure('has no version'))
   }
+  expect((await run('name', 'rm', 'docs', '2024')).stderr).toMatch(/^[^\\]* run: pinswarm name rm docs --path 2024\n$/)
+  expect(await run('name', 'log', 'docs/2024')).toMatchObject(failure('pin restore --list'))
   await succeed('name', 'rm', 'docs', two.id)
   expect((await state())?.versions.map(({ content }) => content)).toEqual(Array(3).fill(one.version.content))
 })
