@@ -2,6 +2,9 @@
  * Replaces configured ports that are in use with free ports, and saves the configuration. Used for `--randomports` and
  * for a second peer on the same machine.
  */
+import { errorText } from '../../../src/base/component.ts'
+import { InvalidConfigError } from '../../../src/base/errors.ts'
+import { listenFailureIn } from '../../../src/base/foreign-errors.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { decodeConfig } from '../../../src/config/decode.ts'
 import { sourceOf } from '../../../src/config/source.ts'
@@ -33,8 +36,11 @@ export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'fold
   })
 }
 
+const isTaken = (error: unknown): error is InvalidConfigError =>
+  error instanceof InvalidConfigError && listenFailureIn(errorText(error.cause)).isTaken
+
 /**
- * Finds the configured ports that are in use, and returns a function that adds them to a startup error. This is needed
+ * Finds the configured ports that are in use, and returns a function that names them in a startup error. This is needed
  * because some libraries do not name the port in their errors. Call `startErrors` before starting the peer, so that the
  * peer's own ports are not reported.
  */
@@ -44,12 +50,13 @@ export async function startErrors (
 ): Promise<(error: unknown) => CommandError> {
   const taken = await takenAddresses(config).catch(() => [])
   const ports = taken.map(([key, address]) => `${address} (${key})`).join(', ')
-  const remedy = command === undefined
-    ? ''
-    : `. To switch this server to free ports, run: ${command} --randomports`
+  const remedy = command === undefined ? '' : `. To switch this server to free ports, run: ${command} --randomports`
   return (error) => {
     const failure = new CommandError('starting cluster', error)
-    if (taken.length > 0) failure.message += `. Already in use by another program: ${ports}${remedy}`
+    if (taken.length === 0) return failure
+    const isListed = isTaken(error) && taken.some(([key]) => key === error.key)
+    const opening = isListed ? `${failure.doing}: already` : `${failure.message}. Already`
+    failure.message = `${opening} in use by another program: ${ports}${remedy}`
     return failure
   }
 }

@@ -28,11 +28,10 @@ export async function runService (args: readonly string[], streams: ProcessConte
     const { defaultFolder, folderAt } = await import('../../folder/folder.ts')
     return await run({ ...streams, logger, folder: folderAt(config ?? defaultFolder(environment)) })
   }).catch((error: unknown) => {
-    const code = reportError(serviceProgram.name, error, streams)
-    // Go's message stays as it is, but does not help with a server that runs in the background.
+    // Go's message stays as it is. It advises removing the lock, so the safe remedy comes first.
     if (error instanceof Error && isLockTaken(error.cause)) {
       streams.err(`If a server is running in this folder, stop it first, ${waysToStop(dirname(error.cause.path))}.\n`)
     }
-    return code
+    return reportError(serviceProgram.name, error, streams)
   })
 }

@@ -50,6 +50,9 @@ const secretNote =
 const followerHint =
   'The new machine will be a follower, which stores files but cannot change them. To let it\nchange files or audit, use --role member, and add its ID to consensus.crdt.trusted_peers.'
 
+const loopbackWarning =
+  'warning: the link has only loopback addresses, so it does not work on other devices, and a public page refuses it. Connect this machine to a network, check that cluster.listen_multiaddress has an address such as /ip4/0.0.0.0/udp/9098/webrtc-direct, and invite again. Or use a page on localhost.'
+
 const unenforcedHint =
   'In an open cluster, a reader can make itself a member. To prevent that, run `pinswarm peers mode restricted`.'
 
@@ -394,4 +397,5 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
     ? linkSummary(links, running !== undefined, qrCode)
     : forBrowsers(links, options, running !== undefined, qrCode)
   context.out([...peers(), ...browsers, ''].join('\n'))
+  if (links.lacksAddress === true) context.err(`${wrap(loopbackWarning, defaultColumns)}\n`)
 }

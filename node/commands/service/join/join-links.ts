@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { urlReach } from '../../../../src/api/client/url-reach.ts'
 import type { CreatedInvitation } from '../../../../src/api/definitions/invitations.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import type { JoinRole } from '../../../../src/network/join/join-link.ts'
@@ -65,6 +66,8 @@ export interface JoinLinks {
   readonly short?: string | undefined
   /** True if the links only work on this machine. */
   readonly isLocal: boolean
+  /** True if the page is on another host, but the links have only loopback addresses. @default false */
+  readonly lacksAddress?: boolean
   /** Set if the links open a page with a generated certificate. */
   readonly fingerprint?: string | undefined
   /** Names the ports that the first link needs, if it opens the join page. */
@@ -97,10 +100,14 @@ export function joinLinks (
   const bases = url === undefined ? dashboards(config, interfaces) : [url.replace(/#.*$/, '')]
   const fragment = withAddresses(link.addresses)
   const [first] = bases
+  const [isLocalPage, isLocalServer] = [
+    bases.every((base) => urlReach(base) === 'machine'),
+    link.addresses.every(isLoopback)
+  ]
   return {
     urls: bases.map((base) => `${base}#${fragment}`),
     short: first === undefined ? undefined : `${first}#${withAddresses(few)}`,
-    isLocal: bases.every((base) => /^https?:\/\/(localhost|127\.|\[::1\])/.test(base))
-      || link.addresses.every(isLoopback)
+    isLocal: isLocalPage || isLocalServer,
+    lacksAddress: url !== undefined && !isLocalPage && isLocalServer
   }
 }

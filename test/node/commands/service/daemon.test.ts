@@ -287,9 +287,8 @@ describe('a daemon', () => {
         }
       })
       expect(await daemon.exited).toBe(1)
-      expect(daemon.log()).toMatch(
-        new RegExp(`error starting cluster: ${key.replaceAll('.', '\\.')}: .*${port}.* already in use`)
-      )
+      const line = /^error starting cluster: .*/m.exec(daemon.log())?.[0] ?? ''
+      for (const part of [key, String(port), 'in use']) expect(line.split(part), line).toHaveLength(2)
       expect(await readdir(peer.folder)).not.toContain('cluster.lock')
     }
     blocker.close()

@@ -205,8 +205,8 @@ describe('daemon refuses to start', () => {
     const { code, stderr } = await service(['daemon'])
     expect(code).toBe(1)
     expect(stderr.split('\n')).toEqual([
-      `error obtaining execution lock: lock ${folder}/cluster.lock: someone else has the lock. If no other ipfs-cluster-service process is running, remove ${folder}/cluster.lock, or make sure that the config folder is writable for the user running ipfs-cluster-service.`,
       expect.stringContaining(`-c ${folder} autostart off`),
+      `error obtaining execution lock: lock ${folder}/cluster.lock: someone else has the lock. If no other ipfs-cluster-service process is running, remove ${folder}/cluster.lock, or make sure that the config folder is writable for the user running ipfs-cluster-service.`,
       ''
     ])
     await lock.release()
@@ -268,6 +268,12 @@ describe('invite', () => {
     expect(reader.stdout).toContain('CLUSTER_SECRET=SECRET CLUSTER_FOLLOWERMODE=true npm start')
     expect(reader.stdout).toContain('https://dash.example/x/#join=')
     expect(linkIn(reader.stdout)).toMatchObject({ role: 'reader', secret: undefined })
+    const warningFor = async (url: string): Promise<string> =>
+      (await service(['invite', '--url', url], {
+        env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/9096,/ip4/127.0.0.1/tcp/9098/ws' }
+      })).stderr
+    expect(await warningFor('https://localhost.example/')).toMatch(/^warning: the link has only loopback addresses/)
+    expect([await warningFor('http://localhost:5173/'), reader.stderr]).toEqual(['', ''])
     expect((await service(['invite', '--role', 'king'])).stderr).toMatch(
       /^error creating the invitation: invalid --role "king"/
     )
@@ -518,7 +524,7 @@ describe('state', () => {
     expect(await service(['state', 'crdt', 'dot', '-f', file])).toEqual({ code: 0, stdout: '', stderr: '' })
     expect(await readFile(file, 'utf8')).toBe(graph)
     expect((await service(['state', 'crdt', 'dot', '-f', join(home, 'no', 'such')])).stderr).toMatch(
-      /^error writing the graph: ENOENT/
+      /^error writing the graph: open .*: no such file/
     )
   })
 
@@ -578,7 +584,7 @@ describe('state', () => {
       ['crdt', 'mark-dirty'],
       ['crdt', 'mark-clean'],
       ['crdt', 'repair']
-    ]) expect((await service(['state', ...args])).stderr, args[0]).toMatch(/^error obtaining execution lock:/)
+    ]) expect((await service(['state', ...args])).stderr, args[0]).toMatch(/^error obtaining execution lock:/m)
     await lock.release()
     await mkdir(join(home, 'empty'))
     expect((await service(['-c', join(home, 'empty'), 'state', 'export'])).stderr).toMatch(
