@@ -18,11 +18,13 @@ export const formatMetric = (now: number) => (value: Json): string => {
   return `${asText(metric['peer'], 'peer')} | ${name}: ${shown} | Expires in: ${humanTime(expiryOf(metric), now)}\n`
 }
 
-export const formatAlert = (now: number) => (value: Json): string => {
+export const formatAlert = (now: number, isPlain = false) => (value: Json): string => {
   const alert = asObject(value, 'alert')
   const name = asText(alert['name'], 'name')
   const what = problemAlertNames.has(name)
     ? asText(alert['value'], 'value')
+    : isPlain && name === 'ping'
+    ? 'stopped responding'
     : `${name}. Expired at: ${humanTime(expiryOf(alert), now)}`
   return `${asText(alert['peer'], 'peer')}: ${what}. Triggered at: ${
     humanTime(Date.parse(asText(alert['triggered_at'], 'triggered_at')), now)
