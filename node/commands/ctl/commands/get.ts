@@ -8,7 +8,7 @@ import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
 import { decryptFlags, decryptionOf, requireDecryptFlags } from '../decrypt-flags.ts'
-import { DownloadBase } from '../download/download-base.ts'
+import { DownloadBase, isCopyOf } from '../download/download-base.ts'
 import { download } from '../download/download.ts'
 import type { Deviation } from '../download/entry.ts'
 import { createNew } from '../download/new-file.ts'
@@ -140,6 +140,13 @@ removed before the last backup, add --snapshot.`,
     }
     const isNew = isCar || target.pin !== undefined
     const isInside = await isFolder(wanted)
+    if (isInside && !isCar && flags.output !== '' && await isCopyOf(context, target, wanted)) {
+      throw new UsageError(
+        `${wanted} is already a copy of ${
+          JSON.stringify(target.pin?.name)
+        }. To bring it up to date, add --update. For a second copy, give -o a new path`
+      )
+    }
     const path = isNew && isInside ? join(wanted, newNameOf(target, isCar ? '.car' : '')) : wanted
     let base: DownloadBase | undefined
     const save = async (to: string): Promise<readonly Deviation[]> => {

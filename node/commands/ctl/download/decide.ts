@@ -40,6 +40,13 @@ export async function decide (
   if (mayOverwrite || await base?.isSuperseded(local) === true || await copies.hasVersionOf(local, entry, recorded)) {
     return { action: 'replace' }
   }
+  // Otherwise, the next merge would take the new ciphertext for someone else's change.
+  if (recorded !== undefined && await copies.isEncryptedAgain(entry, recorded)) {
+    base?.addFile(local.path, entry.cid, recorded.digest)
+  }
+  if (base?.merges === true) {
+    return { action: 'keep', reason: 'it has changes that are not published. Publish the folder first' }
+  }
   const subject = local.stats.isFile() ? 'it' : 'it is a symbolic link that'
   return { action: 'keep', reason: `${subject} matches no stored version`, needsOverwrite: true }
 }

@@ -32,6 +32,19 @@ function isMissing (path: string): boolean {
 const ownRecipients = ({ current }: NameState, { recipients }: Decryption): readonly string[] | undefined =>
   [recipients, ...recipients.map((each) => [each])].find((list) => hashRecipients(list) === current.recipientsHash)
 
+function realPathOf (path: string): string {
+  const parent = nameOfBytes(realpathSync.native(onDisk(dirname(resolve(path))), 'buffer'))
+  return join(parent, basename(resolve(path)))
+}
+
+/** Returns true if the target is the current version of a name, and `folder` has files that came from it or went to it. */
+export async function isCopyOf (context: CtlContext, { pin, path }: Target, folder: string): Promise<boolean> {
+  if (pin?.published === undefined || path !== storedPath(pin) || context.backup !== undefined) return false
+  // The command that goes on to use a damaged base warns about it.
+  const { entries } = await FolderBase.open({ ...context, err: () => {} }, pin.name, realPathOf(folder), pin.published)
+  return [...entries].some(([entry, { isFolder }]) => !isFolder && !isMissing(join(folder, entry)))
+}
+
 export interface BaseOptions {
   readonly decryption: Decryption | undefined
   /** @default false */
@@ -60,8 +73,7 @@ export class DownloadBase {
     if (pin === undefined || isEncrypted(pin) !== (decryption !== undefined)) return undefined
     const state = source === storedPath(pin) && context.backup === undefined ? pin.published : undefined
     if (state === undefined && decryption === undefined) return undefined
-    const parent = nameOfBytes(realpathSync.native(onDisk(dirname(resolve(path))), 'buffer'))
-    const base = await FolderBase.open(context, pin.name, join(parent, basename(resolve(path))), state)
+    const base = await FolderBase.open(context, pin.name, realPathOf(path), state)
     if (decryption !== undefined && !isDryRun) {
       // A remembered list stays, because any member can publish a version for a key that the user has since dropped.
       base.markEncrypted(base.recipients ?? (state && ownRecipients(state, decryption)))
@@ -99,6 +111,10 @@ export class DownloadBase {
     if (base.exists) await this.save()
   }
 
+  get merges (): boolean {
+    return this.#base.merges
+  }
+
   addFolder (path: string): void {
     this.#set(path, { isFolder: true })
   }
@@ -121,7 +137,7 @@ export class DownloadBase {
     const { cid, digest } = this.#base.entries.get(this.#relative(path)) ?? {}
     if (cid === undefined || digest === undefined || !stats.isFile()) return undefined
     const isUnchanged = digest.startsWith(`${stats.size}:`) && await digestAt(path, this.#context.signal) === digest
-    return { cid, isUnchanged }
+    return { cid, digest, isUnchanged }
   }
 
   /**

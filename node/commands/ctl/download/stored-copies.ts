@@ -11,7 +11,7 @@ import type { Decrypt } from '../encryption.ts'
 import { type NamedPin, namedPins, storedPath, versionPin } from '../lookup/named-pins.ts'
 import type { Target } from '../lookup/resolve.ts'
 import { nameReader, ownNames } from '../lookup/upload-token.ts'
-import { linkTargetOf } from '../upload/files.ts'
+import { digestOf, linkTargetOf } from '../upload/files.ts'
 import { hasContent, hasSameBytes } from '../upload/same-bytes.ts'
 import type { StoredEntry } from './entry.ts'
 import type { LocalEntry } from './local-entry.ts'
@@ -20,6 +20,7 @@ import { blocksBelow } from './stored-blocks.ts'
 /** The CID that the base of a folder has for a local file. */
 export interface Recorded {
   readonly cid: string
+  readonly digest: string
   /** True if the file still has the bytes, or the plaintext, of that CID. */
   readonly isUnchanged: boolean
 }
@@ -51,6 +52,16 @@ export class StoredCopies {
     const { reader, pin } = this.#target
     if (recorded?.cid === entry.cid) return recorded.isUnchanged ? await this.#metadataOf(entry) : undefined
     return await this.#compare(local, entry, sourceOf(this.#context, reader), pin, 0)
+  }
+
+  /** Returns true if a stored file has the recorded plaintext in a new ciphertext, as after a change of keys. */
+  async isEncryptedAgain ({ cid, source, relative }: StoredEntry, recorded: Recorded): Promise<boolean> {
+    const decrypt = this.#decrypt
+    if (decrypt === undefined || cid === recorded.cid) return false
+    return await whileReading(this.#context.signal, async (signal) => {
+      const node = await sourceOf(this.#context, this.#target.reader).node(source, { signal, timeout: 0 })
+      return node.kind === 'file' && await digestOf(decrypt(node.content, relative || 'the file')) === recorded.digest
+    })
   }
 
   /** Returns true if another version has the content of a local file or link at the path of `entry`. */

@@ -16,7 +16,7 @@ import { interruptedDownloads } from '../partial.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 import { namesIn } from './create.ts'
 import { decide } from './decide.ts'
-import { DownloadBase } from './download-base.ts'
+import { DownloadBase, isCopyOf } from './download-base.ts'
 import { download } from './download.ts'
 import type { Deviation } from './entry.ts'
 import { localEntryAt } from './local-entry.ts'
@@ -59,6 +59,7 @@ async function destinationOf (context: CtlContext, request: UpdateRequest, isFol
   const common = stored.map((entry) => entry.name).filter((each) => present.has(each))
   if (common.length === 0) return inner
   if (common.length > 1 && common.includes(name)) return output
+  if (await isCopyOf(context, target, output) && !await isCopyOf(context, target, inner)) return output
   throw new UsageError(
     `both ${output} and ${inner} may be the folder to update. Choose one with -o ${
       quoted(`${output.replace(/\/+$/, '')}/.`)

@@ -51,6 +51,11 @@ export async function explainUnreadable (
 ): Promise<never> {
   const version = target.pin?.version
   const isRemote = cause instanceof ApiError && errorCodeOf(cause) !== 'path_not_found'
+  const hasHistory = (target.pin?.published?.versions.length ?? 0) > 1 && context.backup === undefined
+  if (cause instanceof ApiError && !isRemote && hasHistory && argument !== undefined) {
+    const remedy = `To look for it in earlier versions, run: ${context.program} name log ${quoted(argument)}`
+    throw new ApiError(cause.code, `${argument} was not found. ${remedy}`, { cause })
+  }
   if (version === undefined || context.backup !== undefined || !isRemote) return explainMissing(cause, target, argument)
   const path = target.path.slice(storedPath(versionPin(version)).length)
   // A failed check must not hide the error of the read.

@@ -21,6 +21,7 @@ import { printCopies } from './merge-heads.ts'
 import { printChanges } from './print-changes.ts'
 import { planRescue, printRescue } from './rescue.ts'
 import { isSite, storedSiteNotes } from './site-checks.ts'
+import { requireUpToDate } from './up-to-date.ts'
 import type { Upload } from './upload.ts'
 import { treeOf } from './versions.ts'
 
@@ -82,7 +83,8 @@ export async function previewLocal (
   const { name, content, totals, options, base } = upload
   const hashed = await hashContent(context, upload)
   if (state !== undefined && base?.merges === true) {
-    return await previewMerge(context, { ...upload, base }, hashed, state)
+    if (options.changeRecipients !== true) return await previewMerge(context, { ...upload, base }, hashed, state)
+    await requireUpToDate(context, { ...upload, base }, state)
   }
   const { tree: local, folderBlocks } = hashed
   const stored = isReadable ? state && treeOf(context, state.current, folderBlocks) : undefined
@@ -95,7 +97,9 @@ export async function previewLocal (
       'Warning: --full would give unchanged files or folders new CIDs, and links to their old CIDs would stop working.\n'
     )
   }
-  const rescue = state && await planRescue(context, upload, state, async () => await Promise.resolve(hashed))
+  const rescue = state === undefined || base?.merges === true
+    ? undefined
+    : await planRescue(context, upload, state, async () => await Promise.resolve(hashed))
   if (rescue !== undefined) printRescue(context, rescue, upload, true)
   conclude(context, { cid: tree.root, size: local.size }, options, state)
 }

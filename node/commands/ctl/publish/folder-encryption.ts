@@ -3,7 +3,7 @@ import { realpath } from 'node:fs/promises'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { CodedError } from '../../../../src/base/error-codes.ts'
-import type { Encryption } from '../../../../src/content/encryption/cipher.ts'
+import { type Encryption, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
 import type { NameState } from '../../../../src/content/versions/names.ts'
 import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
 import { quoted } from '../../invocation.ts'
@@ -26,6 +26,8 @@ type Context = CtlContext & {
 export interface FolderEncryption extends Encryption {
   /** True if the current version is plaintext or has other recipients, so that none of its files can be reused. */
   readonly isChange: boolean
+  /** The hash of the recipients that the folder has remembered so far, if all of them stay. */
+  readonly keptHash: string | undefined
   /** Makes the folder remember the recipients. */
   readonly remember: () => Promise<void>
 }
@@ -52,28 +54,23 @@ export function refuseStoredSource ({ flags, program }: Context, state?: NameSta
 /** Throws unless the publish may write to the name with these recipients. Returns true if it changes those of the name. */
 function checkRecipients (
   { flags }: Context,
-  base: FolderBase,
   { name, current, conflicts }: NameState,
   { recipientsHash }: Encryption
 ): boolean {
   const hasOthers = conflicts.some((head) => (head.recipientsHash ?? recipientsHash) !== recipientsHash)
   if (current.recipientsHash === recipientsHash && !(hasOthers && flags.changeRecipients)) return false
   if (!flags.changeRecipients) {
-    const keys = flags.encryptTo.length > 0 ? 'those of --encrypt-to' : 'those that this folder remembers'
+    // Someone else has changed the remembered keys, and --change-recipients would undo that.
+    const problem = flags.encryptTo.length > 0
+      ? 'those of --encrypt-to, so nothing was published. Give all of its public keys with --encrypt-to. To replace them, which uploads every file again, add --change-recipients'
+      : 'those that this folder remembers, so nothing was published. Ask whoever changed them for the new public keys. Run "get --update" first, and then publish once with all of them in --encrypt-to'
     throw refusal(
       'recipients_differ',
       current.recipientsHash === undefined
         ? `${
           JSON.stringify(name)
         } is not encrypted, so nothing was published. To turn encryption on, which uploads every file again, use --encrypt-to with --change-recipients`
-        : `${
-          JSON.stringify(name)
-        } is encrypted to other keys than ${keys}, so nothing was published. Give all of its public keys with --encrypt-to. To replace them, which uploads every file again, add --change-recipients`
-    )
-  }
-  if (flags.merge ?? base.merges) {
-    throw new UsageError(
-      '--change-recipients replaces the whole name, so it cannot merge. Download other people\'s files with "get --update", and then use --merge=false'
+        : `${JSON.stringify(name)} is encrypted to other keys than ${problem}`
     )
   }
   return true
@@ -112,9 +109,11 @@ export async function resolveEncryption (
     )
   }
   const encryption = await (await import('../encryption.ts')).encryptionTo(recipients)
+  const keepsAll = base.recipients?.every((each) => encryption.recipients.includes(each)) === true
   return {
     ...encryption,
-    isChange: state !== undefined && checkRecipients(context, base, state, encryption),
+    keptHash: keepsAll ? hashRecipients(base.recipients ?? []) : undefined,
+    isChange: state !== undefined && checkRecipients(context, state, encryption),
     remember: async () => {
       base.markEncrypted(encryption.recipients)
       await base.save(undefined)
@@ -137,7 +136,15 @@ export async function rememberWithoutName (context: Context, name: string, path:
 }
 
 /** Says what a change of recipients leaves readable, and how to erase it. `before` is undefined if unreadable. */
-export function warnOfOldVersions ({ err, program }: CtlContext, name: string, before: NameState | undefined): void {
+export function warnOfOldVersions (
+  { err, program }: CtlContext,
+  name: string,
+  before: NameState | undefined,
+  keptHash: string | undefined
+): void {
+  if (keptHash !== undefined && before?.versions.every(({ recipientsHash }) => recipientsHash === keptHash) === true) {
+    return err(`The added keys cannot read the earlier versions of ${printable(name)}.\n`)
+  }
   const hasPlaintext = before?.versions.some(({ recipientsHash }) => recipientsHash === undefined)
   const exposure = hasPlaintext === undefined
     ? 'keep their plaintext or their old keys'

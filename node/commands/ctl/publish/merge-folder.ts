@@ -47,6 +47,20 @@ function requireSameFolder ({ content, base, options }: MergeUpload, { removed }
   )
 }
 
+/** Throws if an encrypted folder without a base seems to be a copy of the name, whose files would all be stored twice. */
+function requireBaseOfCopy ({ program }: PublishContext, upload: MergeUpload, copies: readonly Copy[]): void {
+  const { name, content, base, totals } = upload
+  if (content.encryption === undefined || base.entries.size > 0 || base.isDamaged) return
+  if (copies.length < 2 || copies.length * 2 <= totals.files) return
+  throw new UsageError(
+    `${JSON.stringify(name)} already has ${
+      formatCount(copies.length)
+    } files with the same paths as in this folder. Comparing them needs a private key, so a merge would add a copy of each. If they are different files, move them into a subfolder. Otherwise, first run: ${program} get --update ${
+      quoted(name)
+    } -o ${quoted(content.path)} --identity KEYFILE`
+  )
+}
+
 /** Lists the entries of a merged folder that the local folder lacks, or has left out. */
 async function foreignPaths (parent: string, merged: Entries, hashed: HashedContent): Promise<readonly string[]> {
   const paths: string[] = []
@@ -102,6 +116,7 @@ export async function planMerge (
     label: { author: localAuthor(options.share === true), time: Date.now() },
     haveSameBytes: byteComparison(content, signal)
   })
+  requireBaseOfCopy(context, upload, copies)
   if (options.share === true && !state.current.shared) await requireOwnFiles(context, name, after, hashed)
   const edit = await planEdit(before, after, { movesChangedFolders: content.encryption !== undefined })
   return { ...edit, changes, copies: [...heads?.copies ?? [], ...copies], before, after }

@@ -156,6 +156,11 @@ async function baseFor (
 ): Promise<Partial<PublishBase>> {
   const { merge, dryRun } = context.flags
   if (merge === undefined && base.merges && !context.isQuiet) context.err('This folder publishes with --merge.\n')
+  if (merge === false && base.merges && !dryRun) {
+    context.err(
+      "This folder stops merging, so later publishes remove other people's files too, until you pass --merge.\n"
+    )
+  }
   base.merges = merge ?? base.merges
   if (base.merges) {
     if (content.kind === 'file') {
@@ -232,11 +237,12 @@ async function publishLocal (context: Context, name: string, path: string): Prom
   const isEncrypted = encryption && true
   const cache = new FileCache(folder, name, { path: content.path, preserveMode, preserveMtime, isEncrypted })
   if (!flags.full) await cache.load()
-  const reusable = isFull && !(flags.merge ?? opened.base.merges) ? undefined : before.state?.current
+  const merges = (flags.merge ?? opened.base.merges) && encryption?.isChange !== true
+  const reusable = isFull && !merges ? undefined : before.state?.current
   const onReplaced = async (): Promise<void> => {
     await encryption?.remember()
     if (options.changeRecipients === true && (before.state !== undefined || !before.isReadable)) {
-      warnOfOldVersions(context, name, before.state)
+      warnOfOldVersions(context, name, before.state, encryption?.keptHash)
     }
   }
   const source = { name, content, totals, options, cache, reusable, onReplaced }

@@ -20,6 +20,7 @@ import { mergeFolder } from './merge-folder.ts'
 import { describes, entriesOfVersion, recordVersion } from './publish-base.ts'
 import { rescueFiles, rescues } from './rescue.ts'
 import { skipUnchanged } from './unchanged.ts'
+import { requireUpToDate } from './up-to-date.ts'
 import type { Upload, UploadResult } from './upload.ts'
 import { rootOf, treeOf } from './versions.ts'
 
@@ -169,7 +170,7 @@ async function uploadAll (
 
 /**
  * Publishes the content to a name that is in the state `given`. Unless `isFull` is set, tries to upload only the changes.
- * Unless the folder merges, the name then equals the content.
+ * Unless the folder merges and keeps the recipients, the name then equals the content.
  */
 export async function uploadVersion (
   context: PublishContext,
@@ -181,9 +182,12 @@ export async function uploadVersion (
   let hashed: HashedContent | undefined
   const hash = async (): Promise<HashedContent> => hashed ??= await hashContent(context, upload)
   for (let [state, attempt] = [given, 1];; attempt++) {
-    if (state !== undefined && base?.merges === true) return await mergeFolder(context, { ...upload, base }, state)
+    if (state !== undefined && base?.merges === true) {
+      if (upload.options.changeRecipients !== true) return await mergeFolder(context, { ...upload, base }, state)
+      await requireUpToDate(context, { ...upload, base }, state)
+    }
     try {
-      if (state !== undefined) await rescueFiles(context, upload, state, hash)
+      if (state !== undefined && base?.merges !== true) await rescueFiles(context, upload, state, hash)
       const outcome = state === undefined || isFull || attempt > maxComparisons
         ? undefined
         : await sendDifferences(context, upload, await hash(), state)

@@ -77,7 +77,6 @@ it('turns encryption on and changes the keys only if asked to', async () => {
   for (const [key, warning] of [[one, 'keep their plaintext'], [two, 'pin erase']] as const) {
     const args = ['publish', owner.folder, '--name', 'photos', '--encrypt-to', key.recipient]
     expect(await owner.run(...args)).toMatchObject({ code: 1, stderr: expect.stringContaining('--change-r') as string })
-    expect((await owner.run(...args, '--change-recipients', '--merge')).stderr).toContain('cannot merge')
     expect(await owner.publish()).toContain('is unchanged')
     expect(await owner.succeed(...args, '--change-recipients')).toContain(warning)
     expect((await stored(family, key.identity)).texts).toEqual(owner.files)
