@@ -97,9 +97,7 @@ export async function previewLocal (
       'Warning: --full would give unchanged files or folders new CIDs, and links to their old CIDs would stop working.\n'
     )
   }
-  const rescue = state === undefined || base?.merges === true
-    ? undefined
-    : await planRescue(context, upload, state, async () => await Promise.resolve(hashed))
+  const rescue = state && await planRescue(context, upload, state, async () => await Promise.resolve(hashed))
   if (rescue !== undefined) printRescue(context, rescue, upload, true)
   conclude(context, { cid: tree.root, size: local.size }, options, state)
 }

@@ -4,6 +4,7 @@ import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { CodedError } from '../../../../src/base/error-codes.ts'
 import { type Encryption, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
+import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState } from '../../../../src/content/versions/names.ts'
 import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
 import { quoted } from '../../invocation.ts'
@@ -50,6 +51,10 @@ export function refuseStoredSource ({ flags, program }: Context, state?: NameSta
     } is encrypted, so it takes only files from this computer. To return to an earlier version, use "${program} name rollback"`
   )
 }
+
+/** Returns true if the heads are encrypted to different keys, so that they cannot be merged. */
+export const hasMixedKeys = (state: NameState): boolean =>
+  new Set(headsOf(state).flatMap(({ recipientsHash }) => recipientsHash ?? [])).size > 1
 
 /** Throws unless the publish may write to the name with these recipients. Returns true if it changes those of the name. */
 function checkRecipients (
@@ -106,6 +111,14 @@ export async function resolveEncryption (
   if (state !== undefined && base.isDamaged && merge === undefined) {
     throw new UsageError(
       'without its base, this folder cannot tell which encrypted files are its own, and a merge would add a copy of each. Restore the base with "get --update --identity", or replace the content of the name with --merge=false'
+    )
+  }
+  if (state !== undefined && hasMixedKeys(state) && (merge ?? base.merges) && !changeRecipients) {
+    throw refusal(
+      'recipients_differ',
+      `${
+        JSON.stringify(name)
+      } has a conflict with other keys, because a machine published before it had received a change of keys. Nothing was published. Whoever changed the keys must repeat that command, with --change-recipients, which keeps the other machine's files in a pin`
     )
   }
   const encryption = await (await import('../encryption.ts')).encryptionTo(recipients)

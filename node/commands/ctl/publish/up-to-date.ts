@@ -8,8 +8,10 @@ import { quoted } from '../../invocation.ts'
 import { UsageError } from '../command.ts'
 import { includesVersion } from '../folder-base/folder-base.ts'
 import type { PublishContext } from '../lookup/requests.ts'
+import { hasMixedKeys } from './folder-encryption.ts'
 import { parentOf } from './local-changes.ts'
 import type { MergeUpload } from './merge-folder.ts'
+import { rescues } from './rescue.ts'
 import { rootOf } from './versions.ts'
 
 /** Lists the paths that are not below another one of them. */
@@ -19,12 +21,17 @@ const listed = (paths: ReadonlySet<string>): string =>
 const refusal = (problem: string): Error =>
   new UsageError(`the keys were not changed, because that replaces the name with this folder, and ${problem}`)
 
-/** Throws unless replacing the name with the folder leaves everyone else's additions, changes and removals in effect. */
+/**
+ * Throws unless replacing the name with the folder leaves everyone else's additions, changes and removals in effect.
+ * No folder can catch up with heads that have different keys, so their files are rescued instead.
+ */
 export async function requireUpToDate (
   context: PublishContext,
-  { name, content, base }: MergeUpload,
+  upload: MergeUpload,
   state: NameState
 ): Promise<void> {
+  if (hasMixedKeys(state) && rescues(upload)) return
+  const { name, content, base } = upload
   const remedy = `Publish without new keys, and then run: ${context.program} get --update ${quoted(name)} -o ${
     quoted(content.path)
   }${state.current.recipientsHash === undefined ? '' : ' --identity KEYFILE'}`

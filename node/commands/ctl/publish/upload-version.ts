@@ -187,7 +187,7 @@ export async function uploadVersion (
       await requireUpToDate(context, { ...upload, base }, state)
     }
     try {
-      if (state !== undefined && base?.merges !== true) await rescueFiles(context, upload, state, hash)
+      if (state !== undefined) await rescueFiles(context, upload, state, hash)
       const outcome = state === undefined || isFull || attempt > maxComparisons
         ? undefined
         : await sendDifferences(context, upload, await hash(), state)

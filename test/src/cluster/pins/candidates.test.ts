@@ -109,7 +109,9 @@ it.each([['folder', '"folder"'], ['', 'new content']])(
         )
       );
     })()).rejects.toThrow('not enough peers')
-    expect(warnings).toContainEqual(expect.stringMatching(`^${logged}: not enough peers .*eligible: peer-1, peer-2\\)$`))
+    expect(warnings).toContainEqual(
+      expect.stringMatching(`^${logged}: not enough peers .*eligible: peer-1, peer-2\\)$`)
+    )
   }
 )
 

@@ -5,8 +5,8 @@ import { expect, it } from 'vitest'
 import { failure } from '../publish/publisher.ts'
 import { Family } from './family.ts'
 
-async function sharedFolder () {
-  const family = await Family.start(1)
+async function sharedFolder (servers = 1) {
+  const family = await Family.start(servers)
   const personWithKey = async () => {
     const person = await family.person()
     const file = join(person.folder, '..', 'key')
@@ -80,6 +80,22 @@ it("refuses a change of keys that would undo someone else's changes", async () =
   await ann.publish(...all, '--change-recipients')
   expect(await family.files('photos', 0, ...guest.key)).toEqual(bob.files)
   expect(await ann.publish('--merge=false')).toContain('This folder stops merging')
+})
+
+it('rescues the files of a machine that was offline while the keys were changed', async () => {
+  const { family, ann, bob, guest, all } = await sharedFolder(2)
+  bob.server = 1
+  await family.disconnect(1)
+  await ann.publish(...all, '--change-recipients')
+  await bob.write({ d: 'offline' })
+  await bob.publish()
+  await family.reconnect()
+  for (const each of [ann, bob]) expect(await each.tryPublish()).toMatchObject(failure('must repeat that command'))
+  expect(await ann.publish(...all, '--change-recipients')).toContain('1 file that this folder never had')
+  expect(await family.files('photos', 0, ...guest.key)).toEqual(ann.files)
+  const [pin] = await family.otherPins()
+  expect(await family.files(pin, 0, ...ann.key)).toEqual({ d: 'offline' })
+  expect(await ann.publish()).toContain('This folder publishes with --merge')
 })
 
 it('does not store the files of a copied folder a second time', async () => {
