@@ -53,17 +53,11 @@ const cellsOf = (
   why
 ]
 
-/** Formats an audit without the network's details of a failed connection, which mostly mean that a machine was off. */
-const briefAuditText = (audit: AuditJson, peer: string): string =>
-  audit.verdict === 'absent' && audit.reason.startsWith(`could not dial ${peer}`)
-    ? 'absent: the machine was offline or unreachable'
-    : auditText(audit)
+/** Formats an audit. Only the newest one has the details of a failed connection, because that fault may persist. */
+const briefAuditText = (audit: AuditJson, isNewest: boolean): string =>
+  audit.verdict === 'absent' && !isNewest ? 'absent: the machine was offline or unreachable' : auditText(audit)
 
-export function peerText (
-  { epochs, audits, availability }: PeerRewardsJson,
-  peer: string,
-  hasAllAudits: boolean
-): string {
+export function peerText ({ epochs, audits, availability }: PeerRewardsJson, hasAllAudits: boolean): string {
   const passed = audits.filter(({ verdict }) => verdict === 'pass').length
   // An empty audit is no failure. It is shown only if it is the newest, because it then explains why nothing is earned.
   const notable = audits.filter(({ verdict }, index) => verdict !== 'pass' && (verdict !== 'empty' || index === 0))
@@ -72,7 +66,7 @@ export function peerText (
   ) => [dateText(line.begin), `epoch ${line.epoch}`, line.state, ...cellsOf(line, line.unit)])
   const shown = (hasAllAudits ? audits : notable.slice(0, shownAudits)).map((
     audit
-  ) => [timeText(audit.at), hasAllAudits ? auditText(audit) : briefAuditText(audit, peer)])
+  ) => [timeText(audit.at), hasAllAudits ? auditText(audit) : briefAuditText(audit, audit === audits[0])])
   const challenges = audits.filter(({ verdict }) => verdict !== 'empty').length
   const warning = sleepWarning(availability)
   const count = `Audits: ${passed} of ${challenges} passed`

@@ -36,7 +36,7 @@ export const status = command({
       { ...overview, peer, ...balance && { balance }, ...statements && { statements } },
       () =>
         peerStatusText(overview, id) + (balance === undefined ? '' : `\n${balanceText(balance, shownStatements)}`)
-        + (peer === null ? '' : peerText(peer, id, flags.epoch !== ''))
+        + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
         + (hasCommunity ? communityText(overview, out.isPlain && !flags.all) : '')
         + (statements === undefined ? '' : `\n${statementsText(statements, shownStatements)}`)
     )

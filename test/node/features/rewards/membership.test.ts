@@ -182,14 +182,14 @@ it('explains the audits of a machine that was off, and has the details with --ep
   const atPayer = await ctlOf(payer)
   const brief = await atPayer(`status ${owner.id}`)
   expect(brief).toContain('absent: the machine was offline or unreachable\n')
-  expect(brief).not.toContain('could not dial')
-  expect(await atPayer(`status --epoch 0 ${owner.id}`)).toContain(`absent: could not dial ${owner.id}`)
+  expect(brief.match(/could not dial/g)).toHaveLength(1)
+  expect(await atPayer(`status --epoch 0 ${owner.id}`)).toMatch(/(?:absent: could not dial.*){2}/s)
 })
 
 it('lists an empty audit only if it is the newest', () => {
   const textOf = (...verdicts: ReadonlyArray<'pass' | 'empty'>): string => {
     const audits = verdicts.map((verdict) => ({ auditor: '', at: 0, verdict, bytes: 0, question: '', reason: '' }))
-    return peerText({ epochs: [], audits }, '', false)
+    return peerText({ epochs: [], audits }, false)
   }
   expect(textOf('pass', 'empty')).toMatch(/Audits: 1 of 1 passed\.\n$/)
   expect(textOf('empty', 'empty', 'pass')).toMatch(/Audits: 1 of 1 passed:\n.* \| empty\n$/)

@@ -276,7 +276,7 @@ it('an owner learns that sleeping costs files, and cannot ask about others', { t
   await community.clock.advance(60_000)
   const sleeper = await admit('sleeper')
   const textOf = async ({ rewards }: Member, { id }: Member): Promise<string> =>
-    peerText(await rewards.reader.peer(id, undefined, {}), id, false)
+    peerText(await rewards.reader.peer(id, undefined, {}), false)
   expect(await textOf(sleeper, sleeper)).toMatch(/This machine keeps fewer files, because it was offline for \d\d%/)
   expect(await textOf(community.member('payer'), sleeper)).toContain('keeps fewer files')
   expect(await textOf(steady, steady)).not.toContain('keeps fewer files')
