@@ -40,6 +40,11 @@ class ConnectError extends Error {
   override name = 'ConnectError'
 }
 
+/** The server has responded to a TLS handshake in plain text. */
+class NoHttpsError extends ConnectError {
+  override name = 'NoHttpsError'
+}
+
 async function writeBody (outgoing: Outgoing, body: ClientRequest['body']): Promise<void> {
   if (body === undefined || typeof body === 'string') {
     outgoing.end(body)
@@ -79,7 +84,7 @@ async function connectOptions (endpoint: DirectEndpoint, signal: AbortSignal): P
     return { host: endpoint.peer, createConnection: () => socket }
   } catch (cause) {
     if (signal.aborted) throw cause
-    throw new ConnectError(cause instanceof Error ? messageOf(cause) : errorText(cause), { cause })
+    throw connectErrorOf(cause)
   }
 }
 
@@ -145,7 +150,7 @@ async function exchange (
     }
   } catch (cause) {
     if (signal.aborted) throw cause
-    throw new ConnectError(cause instanceof Error ? messageOf(cause) : errorText(cause), { cause })
+    throw connectErrorOf(cause)
   }
   onConnect()
   const sending = writeBody(outgoing, request.body).catch((error: unknown) => {
@@ -211,13 +216,17 @@ async function exchangeWithCaFallback (
   }
 }
 
-/** Returns an error's message, unwrapping the AggregateError of a failed Happy Eyeballs connection. */
-const messageOf = (error: Error): string =>
-  error instanceof AggregateError
-    ? error.errors.map(errorText).join('; ')
-    : 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER'
-    ? 'the server does not use HTTPS, which credentials imply. On a trusted network, add --force-http before the command'
-    : error.message
+/** Wraps the error of a connection, and unwraps the AggregateError of a failed Happy Eyeballs connection. */
+function connectErrorOf (cause: unknown): ConnectError {
+  if (cause instanceof Error && 'code' in cause && cause.code === 'ERR_SSL_WRONG_VERSION_NUMBER') {
+    return new NoHttpsError(
+      'the server does not use HTTPS, which credentials imply. On a trusted network, add --force-http before the command',
+      { cause }
+    )
+  }
+  const message = cause instanceof AggregateError ? cause.errors.map(errorText).join('; ') : errorText(cause)
+  return new ConnectError(message, { cause })
+}
 
 async function* withEnd (body: AsyncIterable<Uint8Array>, onEnd: () => void): AsyncGenerator<Uint8Array> {
   try {
@@ -239,7 +248,7 @@ export const nodeTransport =
   ({ endpoints, timeout = 0, checkCertificate = true }: NodeTransportOptions): Transport => async (request) => {
     const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
     const timedOut = (): boolean => deadline?.aborted === true && !request.signal.aborted
-    const failures: string[] = []
+    const failures: unknown[] = []
     const limit = Math.min(
       endpoints.some((endpoint) => 'proxy' in endpoint) ? directTimeout : connectTimeout,
       timeout === 0 ? Infinity : timeout / endpoints.length
@@ -272,10 +281,11 @@ export const nodeTransport =
         signal.clear()
         if (timedOut()) throw new TimeoutError(`no response within ${timeout / 1000} seconds`, { cause: error })
         if (!connectAbort.signal.aborted && !(error instanceof ConnectError)) throw error
-        failures.push(connectAbort.signal.aborted ? 'connection timeout' : errorText(error))
+        failures.push(connectAbort.signal.aborted ? 'connection timeout' : error)
       } finally {
         clearTimeout(timer)
       }
     }
-    throw new ConnectError(failures.join('; '))
+    const message = failures.map(errorText).join('; ')
+    throw failures.every((each) => each instanceof NoHttpsError) ? new NoHttpsError(message) : new ConnectError(message)
   }

@@ -75,21 +75,29 @@ start the machines that are offline, or add one with \`pinswarm invite\`.
 const afterTimeout = `The cluster keeps trying. \`pinswarm status\` shows the progress, and any offline machines.
 `
 
+/** Returns the lines that follow an API error in `pinswarm`, or an empty string if the message is enough. */
+function remedyOf ({ code, errorCode, cause }: ApiError): string {
+  if (errorCode === 'not_enough_peers') return tooFewMachines
+  if (code === 401) return 'Put a valid token, or USER:PASSWORD, in the variable CLUSTER_CREDENTIALS.\n'
+  // Code 0 means a failed connection only if the error has a cause. Without a cause, it means an invalid response.
+  // A server that lacks HTTPS has responded, and the message has the remedy.
+  return code === 0 && cause !== undefined && !named(cause, 'NoHttpsError')
+    ? 'Check that pinswarm is running, or select a machine with --config or --host.\n'
+    : ''
+}
+
 async function reportApiError (
-  { code, errorCode, message, candidates, cause }: ApiError,
+  error: ApiError,
   { program, words, encoding, hasSearchTimeout }: FailedCommand,
   streams: ErrorStreams
 ): Promise<number> {
-  // Code 0 means a failed connection only if the error has a cause. Without a cause, it means an invalid response.
-  const isUnreachable = code === 0 && cause !== undefined
+  const { code, message, candidates } = error
   const shown = printable(hasSearchTimeout ? withSearchFlag(message) : message)
   // The list of candidates already shows what the logs would say.
   const brief = candidates === undefined ? shown : shown.replace(' See logs for more info.', '')
   // The `rewards` commands of a follower have no counterpart in Go.
   const text = isPinswarm(program) || program.startsWith('ipfs-cluster-follow')
-    ? `${errorLine('pinswarm', withPlainTimeout(brief))}\n${formatCandidates('Machines', candidates)}${
-      errorCode === 'not_enough_peers' ? tooFewMachines : ''
-    }${isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''}`
+    ? `${errorLine('pinswarm', withPlainTimeout(brief))}\n${formatCandidates('Machines', candidates)}${remedyOf(error)}`
     : `An error occurred:\n  Code: ${code}\n  Message: ${shown}\n${formatCandidates('Peers', candidates)}`
   const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))
   if (!usesStdout || streams.outIsErr !== true) streams.err(text)

@@ -2,7 +2,12 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { runClient } from '../../../node/commands/client.ts'
+import { createApi } from '../../../src/api/api.ts'
+import { loginWith } from '../../../src/api/auth/auth.ts'
 import { createPeerProcess } from '../../processes.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
+import { serveApi } from '../http/serve-api.ts'
 import { runInProcess } from './run-in-process.ts'
 import { runPinswarm } from './run-pinswarm.ts'
 
@@ -34,3 +39,14 @@ it('names the next step after too many copies, a timeout, a removal and a crash'
     expect(await stderrOf('invite', flag), flag).toMatch(/is not running.* Start it first, with `.* -c /)
   }
 }, 60_000)
+
+it('says how to pass credentials, and does not doubt that a server without HTTPS runs', async () => {
+  const { host } = await serveApi(createApi(new MemoryCluster(), { login: loginWith({ root: 'password' }) }))
+  const stderrWith = async (env: Record<string, string>, ...flags: string[]): Promise<string> =>
+    (await runInProcess(runClient, ['--host', host, 'version', ...flags], { env })).stderr
+  expect(await stderrWith({})).toMatch(/no auth provided\nPut a valid token.* CLUSTER_CREDENTIALS\.\n$/)
+  expect(await stderrWith({ CLUSTER_CREDENTIALS: 'root:wrong' }, '--force-http')).toMatch(
+    /access denied\nPut a valid token/
+  )
+  expect(await stderrWith({ CLUSTER_CREDENTIALS: 'root:password' })).toMatch(/add --force-http before the command\n$/)
+})
