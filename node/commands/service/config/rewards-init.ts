@@ -102,6 +102,6 @@ ${
     : `Each day gets its own payout file. To pay by monthly statements instead, add "rules": ${latestRules} and "statements": {} to ${termsName}.`
 }
 Start or restart pinswarm. Rewards accrue from the next midnight (UTC).
-Then send the owners of other machines the output of \`pinswarm invite\`.
+Then send each owner an invitation from \`pinswarm invite\`.
 `)
 }

@@ -48,7 +48,7 @@ const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <
 const secretNote =
   'This invitation contains the cluster secret. Share it like a password.\nIt never expires. For an invitation that works only once, pass --uses 1.'
 const followerHint =
-  'The new machine will be a follower, which stores files but cannot change them. To let it\nchange files or audit, use --role member, and add its ID to consensus.crdt.trusted_peers.'
+  'The new machine will be a follower, which stores files but cannot change them.\nTo let it change files or audit, use --role member, and add its ID to consensus.crdt.trusted_peers.'
 
 const loopbackWarning =
   'warning: the link has only loopback addresses, so it does not work on other devices, and a public page refuses it. Connect this machine to a network, check that cluster.listen_multiaddress has an address such as /ip4/0.0.0.0/udp/9098/webrtc-direct, and invite again. Or use a page on localhost.'
