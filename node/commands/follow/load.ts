@@ -13,10 +13,12 @@ import { withEnvironment } from '../../../src/config/schema/section-variables.ts
 import { encodeSection } from '../../../src/config/schema/write-section.ts'
 import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
 import { ipfsHttpSchema } from '../../../src/config/sections/ipfs-http.ts'
+import { sourceOf } from '../../../src/config/source.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { loadFolder, readDocument } from '../../folder/folder.ts'
 import type { FollowContext } from './context.ts'
 import { apiAddress } from './context.ts'
+import { withoutOwnerKeys } from './owner-keys.ts'
 import type { FollowSettings, SettingFlags } from './settings.ts'
 import { payToOf, settingsOf, storedSettings } from './settings.ts'
 
@@ -86,11 +88,14 @@ export async function loadFollower (
     ...abort,
     adjust: (full, stored) => {
       const kept = storedSettings(stored)
-      return withLocalSettings(
+      const document = withLocalSettings(
         full,
         { ipfs: given.ipfs === 'config' ? kept.ipfs : given.ipfs, maxStorage: kept.maxStorage },
         apiAddress(folder)
       )
+      return sourceOf(stored) === undefined
+        ? document
+        : withoutOwnerKeys(document, environment, (message) => log.warn('%s', message))
     }
   })
   return { ...loaded, config: forced(loaded.config, given.maxStorage, payToOf(flags)) }
