@@ -22,6 +22,9 @@ const keptText = (versions: readonly NameVersion[]): string =>
     shortList(versions.map((version) => withTag(version)))
   }. Remove them with "pin rm" if you have not yet, and erase them too`
 
+const sharedNote =
+  'Everything is erased, except for the blocks that other files or versions also use. That is usual for a version of a name. If none of those has the unwanted content, nothing is left to do.\n'
+
 export const pinErase = command({
   usage: '<NAME|CID>…',
   description:
@@ -39,6 +42,7 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
     const cids = await cidsToErase(context, args)
     const keeping = await versionsKeeping(context, cids)
     let incomplete = 0
+    const reasons = new Set<string | undefined>()
     const format = (result: JsonObject): string => {
       const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
       if (outcome !== 'erased' && outcome !== 'absent') incomplete++
@@ -46,6 +50,7 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
         const [peer, name, reason, message] = ['peer', 'name', 'reason', 'message'].map((key) =>
           asText(asObject(copy, 'remaining')[key], key)
         )
+        reasons.add(reason)
         const versions = keeping.get(cid) ?? []
         const text = reason === 'shared' && versions.length > 0 ? keptText(versions) : message
         err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${text}`)}\n`)
@@ -54,6 +59,8 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
     }
     const results = supported(client.pinErase(cids, { signal }), 'erase files')
     const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
+    const isOnlyShared = left === incomplete && reasons.size === 1 && reasons.has('shared')
+    if (isOnlyShared) err(sharedNote)
     if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
   }
 })
