@@ -136,7 +136,7 @@ export function assemblePeer<Replication extends ReplicationService> (
   const discovery = options.lightPeer === undefined || addressBook === undefined
     ? undefined
     : new PeerDiscovery(context, addressBook, components.isLeaf === true ? leafConnections : Infinity)
-  const members = new Members({
+  const members: Members = new Members({
     ...context,
     consensus: savedView(consensus),
     locate: discovery?.locate.bind(discovery),
@@ -144,6 +144,11 @@ export function assemblePeer<Replication extends ReplicationService> (
     onChange: (member) => {
       connection.classify(member.id)
       events.emit('member:changed', member)
+      // A removed peer would otherwise count as online, and be asked for statuses, until its last metrics expire.
+      if (member.state === 'gone' && members.removedName(member.id.toString()) !== undefined) {
+        monitor.expire?.(member.id)
+      }
+      if (member.state === 'silent') drains?.stopped(member.id)
     }
   })
   const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))

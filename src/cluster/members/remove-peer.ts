@@ -12,6 +12,8 @@ import type { Members } from './members.ts'
 export interface RemovalGuard extends Startable {
   /** Returns the IDs of the peers that are being drained. */
   draining: () => ReadonlySet<string>
+  /** Called when a peer is found to be offline. Completes its removal, if an operator has asked for that. */
+  stopped: (peer: PeerId) => void
   remove: (peer: PeerId, options: RemoveOptions, remove: () => Promise<void>) => Promise<void>
   /** Calls `remove` once it is safe to remove `peer`. Used when a Go peer has requested the removal. */
   removeForGo: (peer: PeerId, remove: () => Promise<void>) => Promise<void>

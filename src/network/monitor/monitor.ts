@@ -46,6 +46,8 @@ export interface Monitor extends Startable {
   onAlert: (listener: (alert: Alert) => void) => () => void
   /** Returns a peer's metric if `latestValid` lists it. @internal */
   validMetric?: (name: string, peer: PeerId) => Metric | undefined
+  /** Lets the stored metrics of a peer expire now. Those that arrive later are valid as usual. @internal */
+  expire?: (peer: PeerId) => void
   /** Without it, a peer learns of the members of a large cluster only from their next pings. @internal */
   readonly exchange?: MetricExchange
   /** @internal */

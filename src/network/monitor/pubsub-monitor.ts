@@ -208,6 +208,16 @@ class PubsubMonitor implements Monitor {
     return metric?.valid === true && !isExpired(metric, now) ? metric : undefined
   }
 
+  expire (peer: PeerId): void {
+    const now = this.#frozenAt ?? this.#wake()
+    for (const metric of [...this.#store.newest()].filter((each) => each.peer.equals(peer) && !isExpired(each, now))) {
+      const [expired, message] = [{ ...metric, expire: nanoseconds(now - 1) }, this.#messages.get(metric)]
+      this.#store.add(expired, now)
+      // Without its message, the same metric would count as new when another peer passes it on.
+      if (message !== undefined) this.#messages.set(expired, message)
+    }
+  }
+
   newest (): Iterable<Metric> {
     return this.#store.newest()
   }

@@ -58,6 +58,7 @@ export class Drains implements Startable {
   readonly #components: DrainsComponents & DrainRemovalComponents
   readonly #records: DrainRecords
   readonly #exchange: RecordExchange
+  readonly #cleanup: DrainCleanup
   readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
@@ -81,6 +82,7 @@ export class Drains implements Startable {
       send: async (peer, abort) =>
         await this.#records.merge(await timedCall(components, peer, 'Replication.Drains', this.#records.all(), abort))
     })
+    this.#cleanup = new DrainCleanup(components, this.#records)
     this.#tasks = new TaskGroup(components, 'warn')
     this.#components = {
       ...components,
@@ -92,14 +94,23 @@ export class Drains implements Startable {
   }
 
   async start (): Promise<void> {
-    const { options: { followerMode, monitorPingInterval } } = this.#components
+    const { options: { monitorPingInterval } } = this.#components
     await this.#records.load()
-    const cleanup = new DrainCleanup(this.#components, this.#records)
-    this.#tasks.repeat('updating the drain records', monitorPingInterval, async (options) => {
+    this.#tasks.repeat('updating the drain records', monitorPingInterval, async () => await this.#update())
+  }
+
+  /** Does not wait for the next update, because files would meanwhile count as at risk without the retired peer. */
+  stopped (peer: PeerId): void {
+    if (!this.#records.all().some((record) => record.state === 'leaving' && record.peer.equals(peer))) return
+    this.#tasks.spawn('updating the drain records', async () => await this.#update())
+  }
+
+  async #update (): Promise<void> {
+    await this.#tasks.singleFlight('update', async (options) => {
       this.#expireEvidence()
-      if (followerMode || this.#records.all().length === 0) return
+      if (this.#components.options.followerMode || this.#records.all().length === 0) return
       await this.#exchange.catchUp(options)
-      await cleanup.run(options)
+      await this.#cleanup.run(options)
     })
   }
 

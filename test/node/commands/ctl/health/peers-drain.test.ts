@@ -87,3 +87,15 @@ it('explains that a peer without the routes cannot drain', async () => {
   const { code, error, out } = await (await ctlFor(new MemoryCluster())).ctl('peers', 'drain', testPeer(1).toString())
   expect([code, error + out]).toEqual([2, expect.stringContaining('does not support draining')])
 })
+
+it('forgets a retired machine as soon as it has stopped, without waiting for the next ping interval', async () => {
+  const cluster = await runningCluster(2, { ...repairing, monitorPingInterval: 600_000 })
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  await cluster.clock.advance(30_000)
+  const { ctl } = await ctlFor(a.peer, { routes: drainRoutes(drainsOf(a)) })
+  expect(await ctl('peers', 'rm', '--force', b.id.toString())).toMatchObject({ code: 0 })
+  expect(a.peer.members()).toHaveLength(2)
+  await b.peer.stop()
+  await cluster.clock.advance(30_000)
+  expect(a.peer.members()).toHaveLength(1)
+})
