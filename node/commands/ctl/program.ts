@@ -90,11 +90,14 @@ async function clientOf (
     : colon < 0
     ? { user: given, password: '' }
     : { user: given.slice(0, colon), password: given.slice(colon + 1) }
-  const transport = nodeTransport({
+  const direct = nodeTransport({
     endpoints,
     timeout: flags.timeout * 1000,
     checkCertificate: local === undefined && !flags.noCheckCertificate
   })
+  const transport = process.stderr.isTTY
+    ? (await import('./stall-notice.ts')).withWaitNotice(direct, streams.err)
+    : direct
   return new JsonClient({
     url: urlOf(endpoints[0]),
     credentials,

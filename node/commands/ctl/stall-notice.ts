@@ -1,8 +1,59 @@
-/** Tells the user once that a download is waiting, because the server may search for a lost block for minutes. */
+/** Tells the user once that a command is waiting for the server. */
+import type { Transport } from '../../../src/api/client/transport.ts'
+import { statusLine } from './progress.ts'
 
-/** How long a request may go without data before the notice is printed, in ms. */
+/** How long a download may go without data before the notice is printed, in ms. */
 const delay = 10_000
+/** How long all requests together may go without data before `withWaitNotice` reports it, in ms. */
+const serverDelay = 5000
 
+/**
+ * Wraps a transport to report a silent server on a terminal. The time that the command takes to read its input does not
+ * count. The body of a GET response is not watched, because events may be rare, and downloads have a `StallNotice`.
+ */
+export function withWaitNotice (transport: Transport, err: (text: string) => void): Transport {
+  const pending = { server: 0, input: 0 }
+  let timer: NodeJS.Timeout | undefined
+  let isPrinted = false
+  const print = (): void => {
+    isPrinted = true
+    statusLine(err).update(
+      `waiting: the server has sent nothing for ${
+        serverDelay / 1000
+      } s. It may be busy, or waiting for another machine.\n`
+    )
+  }
+  const count = (kind: keyof typeof pending, change: number): void => {
+    pending[kind] += change
+    clearTimeout(timer)
+    if (!isPrinted && pending.server > 0 && pending.input === 0) timer = setTimeout(print, serverDelay).unref()
+  }
+  async function* watched (kind: keyof typeof pending, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    count(kind, 1)
+    try {
+      for await (const chunk of chunks) {
+        count(kind, -1)
+        try {
+          yield chunk
+        } finally {
+          count(kind, 1)
+        }
+      }
+    } finally {
+      count(kind, -1)
+    }
+  }
+  return async (request) => {
+    const { method, body } = request
+    const isStream = typeof body === 'object' && !(body instanceof Blob)
+    count('server', 1)
+    const response = await transport(isStream ? { ...request, body: watched('input', body) } : request)
+      .finally(() => count('server', -1))
+    return method === 'GET' ? response : { ...response, body: watched('server', response.body) }
+  }
+}
+
+/** Reports a download that is waiting, because the server may search for a lost block for minutes. */
 export class StallNotice {
   readonly #err: (text: string) => void
   #isPrinted = false
