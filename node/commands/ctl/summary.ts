@@ -52,6 +52,7 @@ interface Summary {
   readonly lacksScrub: boolean
   /** The names of the pins in which `publish` has kept other people's files. */
   readonly rescued: readonly string[]
+  readonly conflicted: Inventory['conflicted']
 }
 
 /** Loads the summary of the cluster. Returns undefined if the peer cannot count copies. */
@@ -81,6 +82,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     activities: situation === undefined ? activitiesOf(inventory, report, noun, merges) : [],
     notifications: settings === undefined ? [] : notificationProblems(settings),
     rescued,
+    conflicted: inventory.conflicted,
     lacksScrub: settings?.scrubs === false && inventory.files > 0,
     tasks: tasksOf(
       {
@@ -200,11 +202,21 @@ const formatRescued = (names: readonly string[]): string =>
   + names.slice(0, maxShown).map((name) => `  ${printable(quoted(name))}\n`).join('') + more(names)
   + wrapped('Download the files with "pinswarm get". To let them go, use "pinswarm rm".')
 
+const formatConflicted = ({ count, names }: NonNullable<Summary['conflicted']>): string =>
+  wrapped(
+    'These names were changed in two places at once. Each has a conflict, whose changes its current version lacks:'
+  )
+  + names.map((name) => `  ${printable(quoted(name))}\n`).join('')
+  + (count > names.length ? `and ${formatCount(count - names.length)} more\n` : '')
+  + wrapped(
+    '"pinswarm name log NAME" shows the conflicts. "pinswarm publish --merge" merges them, and "pinswarm name rollback" chooses one version.'
+  )
+
 function formatSummary (
   { headline: { sentence, cause, notes }, ...summary }: Summary,
   noun: Noun
 ): string {
-  const { machines, criteria, jobs, activities, tasks, notifications, lacksScrub, rescued } = summary
+  const { machines, criteria, jobs, activities, tasks, notifications, lacksScrub, rescued, conflicted } = summary
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),
     criteria === undefined
@@ -215,6 +227,7 @@ function formatSummary (
     tasks.length === 0
       ? ''
       : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(problemLines)) + more(tasks),
+    conflicted === undefined ? '' : formatConflicted(conflicted),
     rescued.length === 0 ? '' : formatRescued(rescued),
     notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(problemLines)),
     lacksScrub ? 'Nothing checks the copies here: set cluster.replication.scrub_interval to 720h.\n' : ''

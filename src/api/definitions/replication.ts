@@ -42,6 +42,8 @@ const inventory: Codec<Inventory> = object({
   single_copy: integer.about('number of safe files that have only one copy'),
   single_host: optional(object(total)).about('the safe files that have several copies, but all on one computer'),
   without_steady_holder: optional(object(total)).about('the files of which no holder is nearly always online'),
+  conflicted: optional(object({ count: integer, names: listOf(text).about('the first few') }))
+    .about('the published names that have conflicts; omitted if there are none'),
   safe_copies: optional(listOf(integer)).about(
     'the lowest and, if it differs, the highest number of copies among the other safe files'
   ),

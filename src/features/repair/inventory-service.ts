@@ -100,6 +100,7 @@ export class InventoryService {
       ...options.followerMode && isRefused && { untrusted: true },
       ...totals,
       ...this.#host.steadinessOf && { without_steady_holder: withoutSteadyHolder },
+      ...table.conflicted && { conflicted: table.conflicted },
       servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
       peers: Array.from(peers, ([id, held]) => {

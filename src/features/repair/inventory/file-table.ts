@@ -9,7 +9,7 @@ import type { ReportHost } from '../reconciler/host.ts'
 import { type AssessedPin, propagationTime } from '../reconciler/scanner.ts'
 import type { SurveyTable } from '../reconciler/survey.ts'
 import { asOneFile, type ListedPin } from './named-files.ts'
-import type { InventoryFile } from './report.ts'
+import type { Inventory, InventoryFile } from './report.ts'
 import { type AssessedFile, type PeerFacts, type Totals, totalsOf } from './totals.ts'
 
 interface Entry extends Pick<AssessedFile, 'stored' | 'time'> {
@@ -26,6 +26,9 @@ interface Entry extends Pick<AssessedFile, 'stored' | 'time'> {
 
 type TableHost = Pick<ReportHost, 'self' | 'clock'>
 
+/** The number of names with conflicts that an inventory lists. */
+const maxConflicted = 10
+
 export class FileTable implements SurveyTable {
   /** True if the local peer lacked changes of the pinset during the last scan. */
   wasLagging = false
@@ -38,6 +41,7 @@ export class FileTable implements SurveyTable {
   /** The versions of names that the running scan has found. */
   #versions: AssessedPin[] = []
   #unmeasured: Unmeasured[] = []
+  #conflicted: readonly string[] = []
   #version: number
   #scans = 0
   /** The number of the last scan that has ended, and of the last one whose pins were measured. */
@@ -67,6 +71,12 @@ export class FileTable implements SurveyTable {
     return this.#measured < this.#ended
   }
 
+  /** The names in which the last scan found conflicts. */
+  get conflicted (): Inventory['conflicted'] {
+    const names = this.#conflicted
+    return names.length === 0 ? undefined : { count: names.length, names: names.slice(0, maxConflicted) }
+  }
+
   begin (view: ClusterView): void {
     this.#view = view
     this.#scans++
@@ -89,7 +99,10 @@ export class FileTable implements SurveyTable {
 
   async end (options: AbortOptions): Promise<void> {
     const names = Map.groupBy(this.#versions.splice(0), ({ pin }) => pin.name)
-    await this.#update([...names.values()].flatMap(asOneFile), options)
+    const listed = [...names.values()].flatMap(asOneFile)
+    await this.#update(listed, options)
+    this.#conflicted = listed.flatMap(({ named }) => named !== undefined && named.conflicts > 0 ? named.name : [])
+      .sort()
     for (const [cid, { scan }] of this.#entries) {
       if (scan === this.#scans) continue
       this.#entries.delete(cid)

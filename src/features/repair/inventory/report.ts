@@ -118,6 +118,8 @@ export interface Inventory extends FileTotal {
   readonly single_host?: FileTotal | undefined
   /** The files of which no holder is steady. Absent on a follower, and before 0.7.0. */
   readonly without_steady_holder?: FileTotal | undefined
+  /** The published names that have conflicts: their number, and the first few. Absent without any, and before 0.7.0. */
+  readonly conflicted?: { readonly count: number, readonly names: readonly string[] } | undefined
   /**
    * The range of copy counts among the safe files that have more than one copy: `[lowest, highest]`, or a single number
    * if both are equal. Absent before 0.4.0.
