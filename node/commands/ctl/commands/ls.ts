@@ -1,4 +1,5 @@
 /** `pinswarm ls`. */
+import { accountClient } from '../../../../src/api/client/account.ts'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { checkFiles } from '../../../../src/api/client/verdict.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
@@ -18,16 +19,19 @@ import { sourceOf } from '../content-source.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
-import { type NamedPin, namedPins, pinOf } from '../lookup/named-pins.ts'
+import { type NamedPin, namedPins, pinOf, storedPath } from '../lookup/named-pins.ts'
 import {
   asStored,
   explainMissing,
   isName,
   matchNames,
   publishedPrefix,
+  resolveReadable,
   selectorsOf,
+  type Target,
   targetOf
 } from '../lookup/resolve.ts'
+import { isForbidden, nameReader, ownNames, usesUploadToken } from '../lookup/upload-token.ts'
 import { PartlyFailedError } from '../many.ts'
 import { unlessUnsupported } from '../overview.ts'
 import { isInteractive, statusLine } from '../progress.ts'
@@ -55,6 +59,8 @@ interface Item {
   readonly conflicts?: number | undefined
   /** Set if the item is part of an encrypted version. Its size is then that of the ciphertext. */
   readonly encrypted?: true
+  /** Set with an upload token, which learns the state of its names but not their copies, and cannot read by CID. */
+  readonly own?: { readonly state: InventoryFile['state'], readonly reader: Target['reader'], readonly path: string }
 }
 
 const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlink' } as const
@@ -71,10 +77,10 @@ interface RowFormat {
 }
 
 function rowOf (
-  { name, kind, size, stored, time, conflicts = 0, encrypted }: Item,
+  { name, kind, size, stored, time, conflicts = 0, encrypted, own }: Item,
   { marks, isBackup }: RowFormat
 ): readonly string[] {
-  const { state = 'unknown', copies = 0, minimum = 0, single_host: isSingleHost = false } = stored ?? {}
+  const { state = own?.state ?? 'unknown', copies = 0, minimum = 0, single_host: isSingleHost = false } = stored ?? {}
   const mark = marks && encrypted === true ? ['encrypted'] : []
   return [
     kind === 'folder' ? `${name}/` : name,
@@ -146,6 +152,25 @@ async function itemsOf ({ client, signal, backup }: Context, pins: readonly Name
     : await toArray(mapInOrder(items, async (item) => ({ ...item, ...await backup.describe(item.cid) })))
 }
 
+/** Converts a version that an upload token can read to an item. */
+async function ownItem ({ client, signal }: Context, pin: NamedPin): Promise<Item> {
+  const { name, cid, time, version, published } = pin
+  const files = await unlessUnsupported(toArray(accountClient(client).files({ name, signal })))
+  const state = files?.find((file) => file.version === cid)?.state ?? 'unknown'
+  return {
+    name,
+    cid: version?.content ?? cid,
+    kind: null,
+    size: version?.size ?? null,
+    stored: undefined,
+    time,
+    version: cid,
+    conflicts: published?.conflicts.length,
+    ...version?.recipientsHash !== undefined && { encrypted: true },
+    own: { state, reader: nameReader(client, pin), path: storedPath(pin) }
+  }
+}
+
 class Listing {
   /** The number of folders that could not be read. */
   failures = 0
@@ -177,6 +202,30 @@ class Listing {
 
   /** Lists the items that `argument` selects, or all pins if there is no argument. */
   async *of (argument: string | undefined): AsyncGenerator<Item> {
+    try {
+      yield* this.#ofCluster(argument)
+    } catch (error) {
+      const hasName = argument === undefined || isName(argument)
+      if (!isForbidden(error) || !hasName || !await usesUploadToken(this.#context, 'users/')) throw error
+      yield* this.#ofAccount(argument)
+    }
+  }
+
+  /** Lists the names of an upload token, or the contents of one. */
+  async *#ofAccount (argument: string | undefined): AsyncGenerator<Item> {
+    const context = this.#context
+    if (argument === undefined) {
+      const pins = await toArray(ownNames(context))
+      return yield* this.#items(await toArray(mapInOrder(pins, async (pin) => await ownItem(context, pin))))
+    }
+    for (const target of await resolveReadable(context, [argument])) {
+      if (target.pin === undefined) continue
+      const isInside = target.path !== storedPath(target.pin)
+      yield* this.#target(await ownItem(context, target.pin), target, argument, isInside)
+    }
+  }
+
+  async *#ofCluster (argument: string | undefined): AsyncGenerator<Item> {
     const context = this.#context
     if (argument === undefined) {
       const pins: NamedPin[] = []
@@ -202,7 +251,13 @@ class Listing {
     const { root, segments } = readContentName(target.path)
     const isInside = (match?.segments ?? segments).length > 0
     const [found] = await itemsOf(context, [target.pin ?? await pinOf(context, root)])
-    if (found === undefined) return
+    if (found !== undefined) yield* this.#target(found, target, argument, isInside)
+  }
+
+  /** Lists the entries of the folder that `argument` selects in the pin `found`, or else the file itself. */
+  async *#target (found: Item, target: Target, argument: string, isInside: boolean): AsyncGenerator<Item> {
+    const context = this.#context
+    const name = argument.replace(/\/+$/, '')
     const item = { ...found, name }
     let file: Item | undefined = item
     try {
@@ -222,8 +277,12 @@ class Listing {
   }
 
   async *#pins (pins: readonly NamedPin[]): AsyncGenerator<Item> {
-    for (const [index, item] of (await itemsOf(this.#context, pins)).entries()) {
-      this.#position = `${formatCount(index)} of ${plural(pins.length, 'item')}, `
+    yield* this.#items(await itemsOf(this.#context, pins))
+  }
+
+  async *#items (items: readonly Item[]): AsyncGenerator<Item> {
+    for (const [index, item] of items.entries()) {
+      this.#position = `${formatCount(index)} of ${plural(items.length, 'item')}, `
       if (this.#matches(item.name)) yield item
       if (this.#context.flags.recursive && mayBeFolder(item)) yield* this.#descend(item)
     }
@@ -232,7 +291,7 @@ class Listing {
   /** Lists everything below a folder. If a folder cannot be read, reports the error and continues. */
   async *#descend (folder: Item): AsyncGenerator<Item> {
     try {
-      yield* this.#open(folder, folder.cid, true)
+      yield* this.#open(folder, folder.own?.path ?? folder.cid, true)
     } catch (error) {
       this.#fail(folder, error)
     }
@@ -248,7 +307,10 @@ class Listing {
   /** Yields the entries of a folder. If `path` is not a folder, yields nothing and returns the item for `path`. */
   async *#open (item: Item, path: string, isRecursive: boolean): AsyncGenerator<Item, Item | undefined> {
     const { signal } = this.#context
-    const node = await sourceOf(this.#context).node(path, { signal, timeout: timeoutOf(this.#context.flags) })
+    const node = await sourceOf(this.#context, item.own?.reader).node(path, {
+      signal,
+      timeout: timeoutOf(this.#context.flags)
+    })
     if (node.kind !== 'directory') {
       // Cancel the download, to release the connection.
       if (node.kind === 'file') { for await (const _ of node.content) break }
@@ -264,7 +326,8 @@ class Listing {
         name: `${item.name}/${name}`,
         cid,
         kind: kinds[type],
-        size: isFolder ? null : Number(size)
+        size: isFolder ? null : Number(size),
+        ...item.own && { own: { ...item.own, path: `${path}/${name}` } }
       }
       if (this.#matches(name)) yield entry
       if (isFolder && isRecursive) yield* this.#descend(entry)
@@ -292,8 +355,8 @@ async function print (context: Context, listing: Listing, argument: string | und
     for await (const item of listing.of(argument)) {
       count++
       if (out.encoding === 'json') {
-        const { stored, time, ...rest } = item
-        const { copies = null, minimum = null, state = 'unknown', single_host: singleHost } = stored ?? {}
+        const { stored, time, own, ...rest } = item
+        const { copies = null, minimum = null, state = own?.state ?? 'unknown', single_host: singleHost } = stored ?? {}
         listing.clear()
         await out.value(
           {
@@ -322,7 +385,7 @@ export const ls = command({
 
 If several files have the same name, each is listed as NAME@TAG, the newest first. The tag of a file never changes.
 
-A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`.
+A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`. An upload token lists only its own names, without their copies.
 
 --search compares the names of whole files and folders. With -r, it also reads every folder, and shows its progress. Ctrl-C then prints the results so far.`,
   examples: [

@@ -190,6 +190,21 @@ it('sends an unchanged folder if the account cannot confirm its copies', async (
   expect(await ana.account()).toMatchObject({ versions: 1, today: { uploads: 2 } })
 })
 
+it('lists its own names and their folders', async () => {
+  const { ana } = await setUp()
+  expect(await ana.succeed('ls')).toContain('No files yet')
+  await ana.write({ 'a/b %/c': 'one', top: 'three' })
+  await ana.publish('--wait')
+  const names = async (...args: string[]) => (await ana.succeed('ls', ...args)).match(/^users\/.*?(?= {2})/gm)
+  expect(await names()).toEqual([name])
+  expect(await names(name)).toEqual([`${name}/a/`, `${name}/top`])
+  expect(await names('-r', `${name}/a`)).toEqual([`${name}/a/b %/`, `${name}/a/b %/c`])
+  expect(await names('-r', '--search', 'top')).toEqual([`${name}/top`])
+  expect(JSON.parse(await ana.succeed('--enc', 'json', 'ls', `${name}/top`)))
+    .toMatchObject({ kind: 'file', size: 5, state: 'safe', copies: null })
+  for (const other of ['users/ben/docs', `${name}/missing`]) expect((await ana.run('ls', other)).code).not.toBe(0)
+})
+
 it('moves and removes paths', async () => {
   const { ana, computer } = await setUp()
   await ana.write({ 'a/b': 'one', gone: 'two' })
