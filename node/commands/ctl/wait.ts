@@ -16,6 +16,7 @@ import { integer, toggle } from './command.ts'
 import { duration } from './duration-flags.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
+import { loadMembers } from './overview.ts'
 import { isInteractive, waitBar } from './progress.ts'
 import { type VerdictContext, verdictError, verdictOf, warnIfShort } from './verdict.ts'
 
@@ -225,6 +226,27 @@ export interface Outcome {
   readonly pin: JsonObject
 }
 
+/**
+ * Returns the format for the status of a change. A server reports a removed pin as unpinned on all machines without
+ * asking them, as Go does. On a terminal, the machines that are offline are therefore marked.
+ */
+async function statusFormat (
+  context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out'>,
+  target: Outcome['target']
+): Promise<typeof formatStatus> {
+  if (target === 'pinned' || !context.out.isPlain) return formatStatus
+  // Ignore errors, because the pin is already removed.
+  const members = await loadMembers(context).catch(() => undefined) ?? []
+  const offline = Object.fromEntries(
+    members.filter(({ state }) => state !== 'present').map(({ id, name }) => [
+      id,
+      { peername: printable(name), status: 'offline', error: 'unpins it when it is back' }
+    ])
+  )
+  return (status, isPlain) =>
+    formatStatus({ ...status, peer_map: { ...asObject(status['peer_map'] ?? {}, 'peer_map'), ...offline } }, isPlain)
+}
+
 /** Prints the pin or its status, depending on the flags. */
 export async function printOutcome (
   { pin, target }: Outcome,
@@ -240,7 +262,7 @@ export async function printOutcome (
   const status = flags.wait
     ? await waitForChange(context, { pin, target }, flags, true)
     : await settledStatus(async () => await client.status(cid, { signal }), target, signal)
-  await (flags.noStatus ? out.value(pin, formatPin) : out.value(status, formatStatus))
+  await (flags.noStatus ? out.value(pin, formatPin) : out.value(status, await statusFormat(context, target)))
 }
 
 /**
@@ -264,5 +286,5 @@ export async function printChanges (
     if (!flags.wait) return pin
     const status = await waitForChange(context, { pin, target }, flags, false)
     return flags.noStatus ? pin : status
-  }, flags.wait && !flags.noStatus ? formatStatus : formatPin)
+  }, flags.wait && !flags.noStatus ? await statusFormat(context, target) : formatPin)
 }

@@ -54,8 +54,9 @@ async function serve (size: number, rewards?: Rewards) {
       routes: [...routes, ...replicationRoutes(await watched(cluster.at(0)))]
     })
   )
-  const run = async (line: string) =>
-    await runInProcess(runClient, ['--host', host, '--basic-auth', 'root:password', '--force-http', ...line.split(' ')])
+  const login = ['--host', host, '--basic-auth', 'root:password', '--force-http']
+  const run = async (line: string, options: { readonly columns?: number } = {}) =>
+    await runInProcess(runClient, [...login, ...line.split(' ')], options)
   return { cluster, signer, run }
 }
 
@@ -113,6 +114,35 @@ it('shows a new manager at once, and advises a new key after the removal of a lo
   await cluster.at(1).peer.stop()
   await cluster.clock.advance(60_000)
   expect((await run(`peers rm ${id}`)).stderr).toMatch(/^Removed .*peers manage/s)
+})
+
+/** Serves two peers, of which the second has just stopped. Its last ping is still valid. */
+async function serveWithStopped () {
+  const served = await serve(2)
+  const { cluster } = served
+  await cluster.clock.advance(5000)
+  await cluster.at(0).peer.pin(testCid(1), {})
+  const { name } = cluster.at(0).peer.members().find(({ id }) => id.equals(cluster.at(1).id)) ?? expect.unreachable()
+  await cluster.at(1).peer.stop()
+  await cluster.clock.advance(5000)
+  return { ...served, name, id: cluster.at(1).id.toString() }
+}
+
+it('neither lists nor waits for a removed machine that has just stopped', async () => {
+  const { run, name, id } = await serveWithStopped()
+  const status = async () => (await run(`status ${testCid(1).toString()}`)).stdout
+  expect(await status()).toContain('CLUSTER_ERROR')
+  expect(await run(`peers rm ${name}`)).toMatchObject({ code: 0 })
+  expect(await status()).not.toContain('CLUSTER_ERROR')
+  expect((await run('peers mode')).stdout).not.toContain(id)
+})
+
+it('does not tell a person that an offline machine has unpinned a file', async () => {
+  const { run, name, cluster } = await serveWithStopped()
+  const remove = `rm ${testCid(1).toString()}`
+  expect((await run(remove, { columns: 80 })).stdout).toMatch(new RegExp(`${name} +OFFLINE: unpins it when it is back`))
+  await cluster.at(0).peer.pin(testCid(1), {})
+  expect((await run(remove)).stdout).toMatch(new RegExp(`> ${name} +: UNPINNED`))
 })
 
 it("ends the pay of an owner's machine that the payer revokes", async () => {
