@@ -6,6 +6,7 @@ import { createServer as createTlsServer } from 'node:https'
 import type { Duplex } from 'node:stream'
 import type { SecureContextOptions } from 'node:tls'
 import type { Api } from '../../src/api/api.ts'
+import { NotSharedError } from '../../src/api/gateway/mount.ts'
 import { whyHostRefused } from '../../src/api/http/hosts.ts'
 import type { Problem } from '../../src/api/http/problem.ts'
 import { type ApiRequest, type ApiResponse, failureWith } from '../../src/api/http/response.ts'
@@ -285,7 +286,9 @@ class ApiHttpServer implements HttpServer {
       })
     } catch (error) {
       if (!abort.signal.aborted) {
-        this.#log.warn('failed to respond to %s %s: %s', incoming.method, redactUrl(incoming.url), errorText(error))
+        // An unshare is meant to cut off the downloads that are running.
+        const level = error instanceof NotSharedError ? 'debug' : 'warn'
+        this.#log[level]('failed to respond to %s %s: %s', incoming.method, redactUrl(incoming.url), errorText(error))
       }
       abortResponse(incoming, outgoing)
     }

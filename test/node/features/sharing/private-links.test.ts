@@ -2,8 +2,10 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
+import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { request } from 'undici'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -21,6 +23,7 @@ import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { linksApi } from '../../../../src/api/definitions/links.ts'
+import { type ComponentLogger, silentLogger } from '../../../../src/base/component.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { readConfig } from '../../../../src/config/decode.ts'
 import { encodeConfig } from '../../../../src/config/encode.ts'
@@ -43,7 +46,8 @@ async function start (
   more: Record<string, string>,
   through?: NodePeer,
   consensus: 'crdt' | 'raft' = 'crdt',
-  existing?: string
+  existing?: string,
+  logger?: ComponentLogger
 ): Promise<NodePeer & { readonly folder: string }> {
   const environment = {
     CLUSTER_SECRET: 'ab'.repeat(32),
@@ -57,7 +61,7 @@ async function start (
   const folder = existing ?? join(await temporaryFolder(), 'peer')
   const configure = (config: Config): Config =>
     consensus === 'raft' ? { ...config, consensus: { ...config.consensus, raft: defaultsOf(raftSchema) } } : config
-  const peer = await createNodePeer({ folder, environment, configure, bootstrap: through?.addresses() })
+  const peer = await createNodePeer({ folder, environment, configure, logger, bootstrap: through?.addresses() })
   onTestFinished(async () => await peer.stop())
   await peer.start()
   await peer.ready()
@@ -509,12 +513,29 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
   const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
   expect((await run(undo)).stdout).toMatch(twoVersions)
-  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('some or all of its blocks, which remain'))
+  const erased = await run(`pin erase ${secret}`)
+  expect(erased).toMatchObject(failure('some or all of its blocks, which remain'))
+  expect(erased.stderr).toContain('Everything is erased, except for the blocks that other files or versions also use')
   const other = await publish(peer, 'other', ['b'])
   const content = (await new ClusterClient({ url: apiOf(peer) }).names.get('other'))?.current.content
   expect((await run(`pin erase ${content}`)).stderr).toMatch(new RegExp(`versions have it: ${other}, trip@\\w{6}\\. `))
   await run('name rm --yes trip')
   expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
+})
+
+it('logs no warning when an unshare cuts off a download', async () => {
+  const warn = vi.fn()
+  const logger = { forComponent: (name: string) => ({ ...silentLogger.forComponent(name), warn }) }
+  const peer = await start(withGateway, undefined, 'crdt', undefined, logger)
+  const added = await collect(peer.add([file('large', randomBytes(16 << 20).toString('hex'))], {}))
+  const cid = String(added.at(-1)?.cid)
+  const { body } = await request(await share(peer, cid))
+  expect(await ctl(peer, 'unshare', cid)).toMatchObject({ code: 0 })
+  warn.mockClear()
+  // A running download checks its permission once a second.
+  await sleep(1100)
+  await expect(body.arrayBuffer()).rejects.toThrow()
+  expect(warn).not.toHaveBeenCalled()
 })
 
 it('gives the library whole links, private and public', async () => {
