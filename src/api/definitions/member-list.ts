@@ -33,7 +33,9 @@ const status = struct({
   mode,
   isManager: boolean,
   isNew: optional(boolean).about('this server has never met another, so its first invitation creates the list'),
-  peers: listOf(listedPeer).about('this peer, then all other known or listed peers, except for forgotten tabs')
+  peers: listOf(listedPeer).about('this peer, then all other known or listed peers, except for forgotten tabs'),
+  removed: optional(listOf(struct({ id: peerId, name: text })))
+    .about('the recently removed servers that are not among `peers`. They keep their access until they are revoked')
 }).about({ title: 'MemberListStatus' })
 
 const decisions = {

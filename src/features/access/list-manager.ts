@@ -86,7 +86,14 @@ export class ListManager implements Startable {
   }
 
   async status (): Promise<
-    { key: string | undefined, mode: Mode, isManager: boolean, isNew: boolean, peers: readonly PeerStanding[] }
+    {
+      key: string | undefined,
+      mode: Mode,
+      isManager: boolean,
+      isNew: boolean,
+      peers: readonly PeerStanding[],
+      removed?: ReadonlyArray<{ readonly id: string, readonly name: string }>
+    }
   > {
     // Check for the manager key now, because it may have been copied here since the last periodic check. Ignore a
     // failure, which that check logs.
@@ -95,7 +102,11 @@ export class ListManager implements Startable {
     // logs the damage.
     const isManager = await this.#components.signer.isManager().catch(() => false)
     const peers = this.#standings()
-    return { key: this.#list.key, mode: this.#list.mode, isManager, isNew: await this.#isNew(peers), peers }
+    const ids = new Set(peers.map(({ id }) => id))
+    const removed = Array.from(this.#removed(), ([id, name]) => ({ id, name }))
+      .filter(({ id }) => !ids.has(id))
+    const { key, mode } = this.#list
+    return { key, mode, isManager, isNew: await this.#isNew(peers), peers, ...removed.length > 0 && { removed } }
   }
 
   async replaceKey (): Promise<void> {
@@ -211,6 +222,10 @@ export class ListManager implements Startable {
     return standingsOf(peer.context, peer.members(), this.#list, enforcer.sync, sightings)
   }
 
+  #removed (): ReadonlyMap<string, string> {
+    return this.#components.peer.replication?.drains.removedNames() ?? new Map()
+  }
+
   async #isNew (peers: readonly PeerStanding[]): Promise<boolean> {
     const { id: self } = this.#self()
     return this.#list.key === undefined && peers.every(({ id, kind }) => id === self || kind === 'tab')
@@ -266,7 +281,9 @@ export class ListManager implements Startable {
     const undecided = others.filter(({ id, role, access }) =>
       role === undefined && !left.has(id) && (mode === 'closed' || access === 'write')
     )
-    const changes = Array.from(roles, ([id, value]) => ({ id, value, name: standings.get(id)?.name ?? '' }))
+    const removed = this.#removed()
+    const nameOf = (id: string): string => standings.get(id)?.name ?? removed.get(id) ?? ''
+    const changes = Array.from(roles, ([id, value]) => ({ id, value, name: nameOf(id) }))
     for (const change of changes) {
       this.#requireChangeable(change)
       if (change.value === 'member' && !force) await this.#requireSafeMember(change, standings.get(change.id))

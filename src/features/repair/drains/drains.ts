@@ -44,7 +44,7 @@ export interface DrainReconciler {
 
 export interface DrainsComponents extends SurveyComponents, Pick<DrainRemovalComponents, 'lacksChanges'> {
   readonly store?: Store | undefined
-  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'isClockReliable'>
+  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'removedName' | 'isClockReliable'>
   readonly reconciler: DrainReconciler
 }
 
@@ -120,6 +120,16 @@ export class Drains implements Startable {
 
   draining (): ReadonlySet<string> {
     return this.#records.draining
+  }
+
+  /** Returns the names of the removed peers whose drain records have not expired, by peer ID. @internal */
+  removedNames (): ReadonlyMap<string, string> {
+    return new Map(
+      this.#records.all().flatMap(({ peer }) => {
+        const name = this.#components.membership.removedName(peer.toString())
+        return name === undefined ? [] : [[peer.toString(), name]]
+      })
+    )
   }
 
   async exchange (records: readonly DrainRecord[]): Promise<readonly DrainRecord[]> {

@@ -17,15 +17,20 @@ import { modeId } from '../../../../src/features/access/records.ts'
 import type { Replication } from '../../../../src/features/repair/replication.ts'
 import type { Rewards } from '../../../../src/features/rewards/rewards.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
-import { runningCluster } from '../../../src/cluster/test-cluster.ts'
+import { type MemberOptions, runningCluster } from '../../../src/cluster/test-cluster.ts'
+import { repairing } from '../../../src/features/repair/drains/drain-helpers.ts'
 import { watched } from '../../../src/features/repair/watched.ts'
 import { MemoryCommunity } from '../../../src/features/rewards/in-memory.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
 
 /** Serves the first peer of a cluster. It has the manager key, but has not looked for it yet. */
-async function serve (size: number, rewards?: Rewards) {
-  const [cluster, key, store] = [await runningCluster(size), await generateKeyPair('Ed25519'), new MemoryStore()]
+async function serve (size: number, rewards?: Rewards, options: MemberOptions = {}) {
+  const [cluster, key, store] = [
+    await runningCluster(size, options),
+    await generateKeyPair('Ed25519'),
+    new MemoryStore()
+  ]
   const [peer, storage] = [cluster.at(0).peer as ClusterPeer<Replication>, listsInStore(store)]
   const list = await new MemberList(storage).load(publicKeyOf(key))
   const signer = new ListSigner({
@@ -55,8 +60,8 @@ async function serve (size: number, rewards?: Rewards) {
     })
   )
   const login = ['--host', host, '--basic-auth', 'root:password', '--force-http']
-  const run = async (line: string, options: { readonly columns?: number } = {}) =>
-    await runInProcess(runClient, [...login, ...line.split(' ')], options)
+  const run = async (line: string, terminal: { readonly columns?: number } = {}) =>
+    await runInProcess(runClient, [...login, ...line.split(' ')], terminal)
   return { cluster, signer, run }
 }
 
@@ -116,32 +121,36 @@ it('shows a new manager at once, and advises a new key after the removal of a lo
   expect((await run(`peers rm ${id}`)).stderr).toMatch(/^Removed .*peers manage/s)
 })
 
+const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
+
 /** Serves two peers, of which the second has just stopped. Its last ping is still valid. */
 async function serveWithStopped () {
-  const served = await serve(2)
+  const served = await serve(2, undefined, repairing)
   const { cluster } = served
   await cluster.clock.advance(5000)
-  await cluster.at(0).peer.pin(testCid(1), {})
+  await cluster.at(0).peer.pin(testCid(1), everywhere)
   const { name } = cluster.at(0).peer.members().find(({ id }) => id.equals(cluster.at(1).id)) ?? expect.unreachable()
   await cluster.at(1).peer.stop()
   await cluster.clock.advance(5000)
   return { ...served, name, id: cluster.at(1).id.toString() }
 }
 
-it('neither lists nor waits for a removed machine that has just stopped', async () => {
+it('neither lists nor waits for a removed machine that has just stopped, but revokes it by name', async () => {
   const { run, name, id } = await serveWithStopped()
   const status = async () => (await run(`status ${testCid(1).toString()}`)).stdout
   expect(await status()).toContain('CLUSTER_ERROR')
   expect(await run(`peers rm ${name}`)).toMatchObject({ code: 0 })
   expect(await status()).not.toContain('CLUSTER_ERROR')
   expect((await run('peers mode')).stdout).not.toContain(id)
+  expect((await run(`peers rm --revoke ${name}`)).stdout).toContain(`Revoked ${name}.`)
+  expect((await run('peers mode')).stdout).toMatch(new RegExp(`${name}\\s+revoked\\s+${id}`))
 })
 
 it('does not tell a person that an offline machine has unpinned a file', async () => {
   const { run, name, cluster } = await serveWithStopped()
   const remove = `rm ${testCid(1).toString()}`
   expect((await run(remove, { columns: 80 })).stdout).toMatch(new RegExp(`${name} +OFFLINE: unpins it when it is back`))
-  await cluster.at(0).peer.pin(testCid(1), {})
+  await cluster.at(0).peer.pin(testCid(1), everywhere)
   expect((await run(remove)).stdout).toMatch(new RegExp(`> ${name} +: UNPINNED`))
 })
 

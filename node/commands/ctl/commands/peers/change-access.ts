@@ -169,9 +169,13 @@ export async function changeRole (
   options: Options
 ): Promise<void> {
   const list = await requireMemberList(context)
-  const peer = await resolveMachine(context, machine, list)
-  const listed = list.peers.find(({ id }) => id === peer)
-  const name = machineName(peer, listed && distinctAmong(list.peers)(listed).name)
+  // A removed machine that was never listed keeps its access, so it must still be possible to revoke it by name.
+  const removed = (role === 'revoked' ? list.removed ?? [] : [])
+    .map((each): ListedPeer => ({ ...each, access: 'read', online: false, list: 'unknown' }))
+  const peers = [...list.peers, ...removed]
+  const peer = await resolveMachine(context, machine, { ...list, peers })
+  const listed = peers.find(({ id }) => id === peer)
+  const name = machineName(peer, listed && distinctAmong(peers)(listed).name)
   await changeAccess(context, list, { peer, name, role }, options)
   const isExcluded = list.peers.some(({ id, access }) => id === peer && access !== 'write')
   if (role === 'reader' && list.mode === 'open' && !isExcluded) await offerToRestrict(context)
