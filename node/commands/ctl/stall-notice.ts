@@ -1,6 +1,5 @@
 /** Tells the user once that a command is waiting for the server. */
-import type { Transport } from '../../../src/api/client/transport.ts'
-import { statusLine } from './progress.ts'
+import type { Transport } from '../../../src/api/client/requests/transport.ts'
 
 /** How long a download may go without data before the notice is printed, in ms. */
 const delay = 10_000
@@ -17,8 +16,9 @@ export function withWaitNotice (transport: Transport, err: (text: string) => voi
   let isPrinted = false
   const print = (): void => {
     isPrinted = true
-    statusLine(err).update(
-      `waiting: the server has sent nothing for ${
+    // The escape sequence erases a progress bar.
+    err(
+      `\r\u001b[Kwaiting: the server has sent nothing for ${
         serverDelay / 1000
       } s. It may be busy, or waiting for another machine.\n`
     )

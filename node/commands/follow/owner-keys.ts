@@ -30,7 +30,7 @@ const ownerKeys: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(['leveldb', ...foreignEngines].map((engine) => [engine, ['folder']]))
 }
 
-const allSections = [
+const allSections: typeof sections = [
   ...sections,
   ...foreignEngines.map((engine) => ({ path: ['datastore', engine], schema: foreignSchema, prefix: prefixOf(engine) }))
 ]

@@ -129,7 +129,7 @@ async function serveWithStopped () {
   const { cluster } = served
   await cluster.clock.advance(5000)
   await cluster.at(0).peer.pin(testCid(1), everywhere)
-  const { name } = cluster.at(0).peer.members().find(({ id }) => id.equals(cluster.at(1).id)) ?? expect.unreachable()
+  const { name } = cluster.at(0).peer.members?.().find(({ id }) => id.equals(cluster.at(1).id)) ?? expect.unreachable()
   await cluster.at(1).peer.stop()
   await cluster.clock.advance(5000)
   return { ...served, name, id: cluster.at(1).id.toString() }
