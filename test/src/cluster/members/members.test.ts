@@ -166,15 +166,16 @@ it('keeps a dead server until an operator removes it, except on peers that canno
   expect(listsDead(server)).toBe(false)
 })
 
-it('does not list a removed peer again because its last ping is still valid', async () => {
+it('lets the last ping of a removed peer expire, and does not list it again', async () => {
   const cluster = await runningCluster(2)
   const [one, dead] = [cluster.at(0), cluster.at(1)]
   await cluster.clock.advance(2_000)
   cluster.network.partition([dead.id])
   await cluster.until(() => expect(seenBy(one)).toEqual([['peer-2', 'silent', 'server']]))
+  expect(one.peer.metrics('ping')).toHaveLength(2)
   await one.peer.peerRemove(dead.id)
   await cluster.clock.advance(2_000)
-  expect([one.peer.metrics('ping').length, seenBy(one)]).toEqual([2, []])
+  expect([one.peer.metrics('ping').length, seenBy(one)]).toEqual([1, []])
 })
 
 it('stores peer records and scans the pinset on schedule even if the clock is set back', async () => {
