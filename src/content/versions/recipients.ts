@@ -18,6 +18,9 @@ export const recipientsHashesOf = (heads: Heads): readonly string[] => [
 
 export const isEncrypted = (state: NameHeads | undefined): boolean => recipientsHashesOf(headsOf(state)).length > 0
 
+/** Returns true if the heads are encrypted to different keys, so that they cannot be merged. */
+export const hasMixedKeys = (state: NameHeads): boolean => recipientsHashesOf(headsOf(state)).length > 1
+
 const refusal = (name: string, problem: string, errorCode: ErrorCode): Error =>
   new CodedError(`${JSON.stringify(name)} ${problem}`, { errorCode })
 

@@ -8,6 +8,7 @@ import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { headsOf, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
+import { hasMixedKeys } from '../../../../src/content/versions/recipients.ts'
 import { sameContentId } from '../../../../src/content/versions/version-ids.ts'
 import { quoted } from '../../invocation.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
@@ -117,6 +118,11 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     if (out.encoding === 'json' || context.backup !== undefined) return
     err(settingsText(state))
     if (state.conflicts.length === 0) return
+    if (hasMixedKeys(state)) {
+      return err(
+        'The conflict has other keys, so it cannot be merged. Whoever changed the keys must repeat that publish, with --change-recipients.\n'
+      )
+    }
     const rollback = `${program} name rollback ${printable(quoted(state.name))} VERSION`
     err(
       headsOf(state).some(({ shared }) => shared)

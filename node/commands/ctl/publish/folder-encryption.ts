@@ -4,9 +4,8 @@ import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { CodedError } from '../../../../src/base/error-codes.ts'
 import { type Encryption, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
-import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState } from '../../../../src/content/versions/names.ts'
-import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
+import { hasMixedKeys, isEncrypted } from '../../../../src/content/versions/recipients.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../command.ts'
 import { FolderBase } from '../folder-base/folder-base.ts'
@@ -51,10 +50,6 @@ export function refuseStoredSource ({ flags, program }: Context, state?: NameSta
     } is encrypted, so it takes only files from this computer. To return to an earlier version, use "${program} name rollback"`
   )
 }
-
-/** Returns true if the heads are encrypted to different keys, so that they cannot be merged. */
-export const hasMixedKeys = (state: NameState): boolean =>
-  new Set(headsOf(state).flatMap(({ recipientsHash }) => recipientsHash ?? [])).size > 1
 
 /** Throws unless the publish may write to the name with these recipients. Returns true if it changes those of the name. */
 function checkRecipients (

@@ -75,7 +75,9 @@ export async function reportVersion (
     () => (isQuiet ? [version.content] : lines).map((line) => `${printable(line)}\n`).join('')
   )
   if (changes !== undefined && out.encoding === 'text' && !isQuiet) err(`${countsText(changes)}\n`)
-  const conflicts = before?.conflicts.map((each) => versionId(each, before.versions)) ?? []
+  // A rollback to a conflict keeps that conflict's content.
+  const conflicts = (before?.conflicts ?? []).filter(({ content }) => content !== version.content)
+    .map((each) => versionId(each, before?.versions))
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
   printNotes(context, [...address?.notes ?? [], ...staleAddressNotes(info, name)])

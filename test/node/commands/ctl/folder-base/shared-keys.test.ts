@@ -91,6 +91,7 @@ it('rescues the files of a machine that was offline while the keys were changed'
   await bob.publish()
   await family.reconnect()
   for (const each of [ann, bob]) expect(await each.tryPublish()).toMatchObject(failure('must repeat that command'))
+  expect((await ann.run('name', 'log', 'photos')).stderr).toContain('cannot be merged')
   expect(await ann.publish(...all, '--change-recipients')).toContain('1 file that this folder never had')
   expect(await family.files('photos', 0, ...guest.key)).toEqual(ann.files)
   const [pin] = await family.otherPins()

@@ -79,6 +79,13 @@ it('shows conflicts, and reports when a publish replaces them', async () => {
   expect((await state())?.conflicts).toEqual([])
 })
 
+it('does not report the conflict that a rollback chooses as replaced', async () => {
+  const { run, publishConflict, state } = await publisher()
+  const { code, stderr } = await run('name', 'rollback', 'docs', await publishConflict())
+  expect([code, (await state())?.conflicts]).toEqual([0, []])
+  expect(stderr).not.toContain('conflicting version')
+})
+
 it('reads the current and earlier versions, also through a peer without names', async () => {
   const { run, succeed, publish, peer } = await publisher()
   const [one, two, out] = [await publish({ 'in/a': 'one' }), await publish({ 'in/a': 'two' }), await temporaryFolder()]
