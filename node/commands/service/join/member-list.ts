@@ -11,6 +11,7 @@ import { localApi } from '../../../apis/local-api.ts'
 import { createList, mayCreateList } from '../../../features/access/new-list.ts'
 import type { SignerOptions } from '../../../features/access/open-signer.ts'
 import type { Loaded } from '../../../folder/folder.ts'
+import { findForeign } from '../../../folder/foreign-store.ts'
 import { listsInFolder } from '../../../folder/member-list.ts'
 import { ConfigFile } from '../../../settings/config-file.ts'
 import { CommandError, doing, type ServiceContext } from '../context.ts'
@@ -67,6 +68,8 @@ export async function createListIfNew (
   const options = optionsOf(context, config)
   const canInvite = joinAddresses(config, peerId.toString(), networkInterfaces()).length > 0
   if (!canInvite || !await mayCreateList(options, peerId)) return false
+  // A Go peer would never serve the list to the invited machine.
+  if (await findForeign(context.folder, config) !== undefined) return false
   const isCreated = await doing(creating, async () => {
     const result = await createWhileRunning(context, config)
     // Write the list without locking the folder. The lock would stop a daemon that a script has just started.

@@ -243,6 +243,16 @@ describe('invite', () => {
     expect(stdout).not.toContain('quic')
   })
 
+  test('changes nothing in the folder of a Go peer', async () => {
+    await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/10.1.2.3/tcp/9096' } })
+    await mkdir(join(folder, 'pebble'))
+    await writeFile(join(folder, 'pebble/CURRENT'), 'MANIFEST-000001\n')
+    const before = [await readdir(folder), await config()]
+    const { code, stdout } = await service(['invite'])
+    expect([code, stdout]).toEqual([0, expect.not.stringContaining('CLUSTER_MEMBERLISTKEY')])
+    expect([await readdir(folder), await config()]).toEqual(before)
+  })
+
   test('prints a join link and QR code for the requested role, with or without the secret', async () => {
     await service(['init', '--ipfs', 'helia'], {
       env: {
