@@ -7,7 +7,7 @@ import { helpFlag, text, UsageError } from './cli/flags.ts'
 import type { Parsed } from './cli/parse.ts'
 import { parseFlags } from './cli/parse.ts'
 import { ctlProgram } from './ctl/commands.ts'
-import { globalFlags } from './ctl/globals.ts'
+import { globalFlags } from './ctl/flags/globals.ts'
 import type { Caller, ProgramStreams } from './ctl/program.ts'
 
 /**

@@ -2,7 +2,7 @@
 import { version } from '../../../src/base/version.ts'
 import type { Command, Definition, Program } from '../cli/command.ts'
 import type { CtlContext } from './command.ts'
-import { globalFlags } from './globals.ts'
+import { globalFlags } from './flags/globals.ts'
 
 const lazy = (summary: string, load: () => Promise<Definition<CtlContext>>): Command<CtlContext> => ({ summary, load })
 /** Declares a command that a closed pipe may end, because it only prints. */

@@ -5,7 +5,7 @@ import { asText } from '../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { CtlContext } from './command.ts'
 import { UsageError } from './command.ts'
-import { countBar, isInteractive, statusLine } from './progress.ts'
+import { countBar, isInteractive, statusLine } from './progress/progress.ts'
 
 /** Rethrows an error. A 404 response means that the peer does not support `action`, and becomes a UsageError. */
 export function explainUnsupported (cause: unknown, action: string): never {

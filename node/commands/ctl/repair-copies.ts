@@ -6,7 +6,7 @@ import { formatCount } from '../../../src/base/encoding/counts.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { machineName } from '../../../src/cluster/members/machine-name.ts'
 import { type CtlContext, DamageError } from './command.ts'
-import { withProgress } from './with-progress.ts'
+import { withProgress } from './progress/with-progress.ts'
 
 /** Throws DamageError if a copy of these pins stays damaged. */
 export async function repairCopies (

@@ -16,7 +16,7 @@ import { isShort } from '../../../src/features/repair/inventory/report.ts'
 import { maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { type CtlContext, DamageError } from './command.ts'
-import { isInteractive, statusLine } from './progress.ts'
+import { isInteractive, statusLine } from './progress/progress.ts'
 
 export type VerdictContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
 

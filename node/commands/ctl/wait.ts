@@ -13,11 +13,11 @@ import { advancedOnChange } from '../../system/progress-channel.ts'
 import { isPinswarm } from '../cli/command.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
 import { integer, toggle } from './command.ts'
-import { duration } from './duration-flags.ts'
+import { duration } from './flags/duration.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
 import { loadMembers } from './overview.ts'
-import { isInteractive, waitBar } from './progress.ts'
+import { isInteractive, waitBar } from './progress/progress.ts'
 import { type VerdictContext, verdictError, verdictOf, warnIfShort } from './verdict.ts'
 
 export const waitFlags = {

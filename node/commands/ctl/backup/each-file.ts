@@ -7,7 +7,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/features/backup/archive.ts'
 import { type FileList, filesOf } from '../../../features/backup/file-lists.ts'
 import type { CtlContext } from '../command.ts'
-import { isInteractive, statusLine } from '../progress.ts'
+import { isInteractive, statusLine } from '../progress/progress.ts'
 import { labelOf } from './snapshots.ts'
 import { VersionCount } from './version-count.ts'
 

@@ -6,7 +6,7 @@ import type { CtlContext } from '../command.ts'
 import { command, DamageError, toggle } from '../command.ts'
 import { supported } from '../editing.ts'
 import { humanBytes } from '../format/humanize.ts'
-import { isInteractive } from '../progress.ts'
+import { isInteractive } from '../progress/progress.ts'
 
 /** Interval between progress lines if the output is not a terminal, in ms. */
 const interval = 60_000

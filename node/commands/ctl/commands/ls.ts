@@ -16,7 +16,7 @@ import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, type CommandContext, isForPerson, text, toggle } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
-import { searchTimeout, timeoutOf } from '../duration-flags.ts'
+import { searchTimeout, timeoutOf } from '../flags/duration.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
 import { type NamedPin, namedPins, pinOf, storedPath } from '../lookup/named-pins.ts'
@@ -34,7 +34,7 @@ import {
 import { isForbidden, nameReader, ownNames, usesUploadToken } from '../lookup/upload-token.ts'
 import { PartlyFailedError } from '../many.ts'
 import { unlessUnsupported } from '../overview.ts'
-import { isInteractive, statusLine } from '../progress.ts'
+import { isInteractive, statusLine } from '../progress/progress.ts'
 
 const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),

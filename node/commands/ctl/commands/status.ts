@@ -8,9 +8,9 @@ import { parseStatusFilter } from '../../../../src/model/pin/status.ts'
 import { versionPrefix } from '../../../../src/model/pin/versions.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, type CommandContext, type CtlContext, isForPerson, text, toggle, UsageError } from '../command.ts'
+import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../flags/selection.ts'
 import { formatStatus } from '../format/pin.ts'
 import { namesNote, resolveCids, withTag } from '../lookup/resolve.ts'
-import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 /** On a terminal, replaces the internal pin name of a version with NAME@VERSION, and marks an encrypted one. */
 function shown ({ out }: CtlContext, pin: JsonObject): JsonObject {

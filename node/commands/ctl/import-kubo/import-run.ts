@@ -13,7 +13,7 @@ import type { Block } from '../../../../src/model/blocks/connector.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { UsageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
-import type { Progress } from '../with-progress.ts'
+import type { Progress } from '../progress/with-progress.ts'
 import type { KuboSource } from './kubo-source.ts'
 
 /** What the root block of a pin says about it. */

@@ -4,7 +4,7 @@ import type { Job } from '../../../features/jobs/job.ts'
 import { type Copies, copiesText } from '../../copies.ts'
 import { quoted } from '../../invocation.ts'
 import { dashed, type Flag, type Flags, ifGiven, UsageError } from '../command.ts'
-import { duration } from '../duration-flags.ts'
+import { duration } from '../flags/duration.ts'
 
 const [minInterval, maxInterval] = [60_000, 366 * 86_400_000]
 const interval = duration(

@@ -16,7 +16,7 @@ import { isYes, nextLine } from '../../prompt.ts'
 import type { CommandContext, Flags } from '../command.ts'
 import { dashed, repeated, text, toggle, UsageError } from '../command.ts'
 import { PartlyFailedError } from '../many.ts'
-import { countBar, isInteractive } from '../progress.ts'
+import { countBar, isInteractive } from '../progress/progress.ts'
 
 export const listFlags = {
   from: text('file', "read the CIDs from a text file, a table or a pinning service's export; - means stdin"),

@@ -12,7 +12,7 @@ import type { NameSource, NameState, NameVersion, PublishResult } from '../../..
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { followingRequest } from '../job-progress.ts'
-import { uploadBar } from '../progress.ts'
+import { uploadBar } from '../progress/progress.ts'
 import { warnOfPlaintext } from '../upload/plaintext-warning.ts'
 import { namedPins } from './named-pins.ts'
 import { asSite, suggestionOr, withoutPrefix } from './resolve.ts'

@@ -11,7 +11,7 @@ import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
 import { decryptionFailureOf } from '../download/undecryptable.ts'
 import type { EntryEncryption } from '../encryption.ts'
 import { FolderBase } from '../folder-base/folder-base.ts'
-import type { OpenSource } from '../publish/local-source.ts'
+import type { OpenSource } from '../publish/local/source.ts'
 import type { Found } from '../upload/files.ts'
 import { type CompareOptions, hasContent, matchesStored } from '../upload/same-bytes.ts'
 

@@ -3,7 +3,7 @@ import { settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { copiesFlag } from '../../copies.ts'
 import { ifGiven, integer, repeated, toggle, type Values } from '../command.ts'
-import { duration } from '../duration-flags.ts'
+import { duration } from '../flags/duration.ts'
 import { walkFlags } from '../upload/local-walk.ts'
 import { waitFlags } from '../wait.ts'
 

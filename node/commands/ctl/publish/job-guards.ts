@@ -12,7 +12,7 @@ import type { FolderBase } from '../folder-base/folder-base.ts'
 import type { LocalWalk } from '../upload/local-walk.ts'
 import { isShortUpload } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
-import type { LocalContent } from './local-content.ts'
+import type { LocalContent } from './local/content.ts'
 
 type Context = CtlContext & { readonly flags: VersionFlags }
 

@@ -6,9 +6,9 @@ import { StoredNode } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import type { CtlContext } from '../command.ts'
 import { FolderBase } from '../folder-base/folder-base.ts'
-import type { FileCache } from './file-cache.ts'
-import { parentOf } from './local-changes.ts'
-import type { LocalContent } from './local-content.ts'
+import { parentOf } from './local/changes.ts'
+import type { LocalContent } from './local/content.ts'
+import type { FileCache } from './local/file-cache.ts'
 
 export interface PublishBase {
   readonly base: FolderBase

@@ -21,7 +21,6 @@ import { asStored, isName } from '../lookup/resolve.ts'
 import { isForbidden, isUploadOnly } from '../lookup/upload-token.ts'
 import { resolveAttributes, warnOfAttributes } from './attributes.ts'
 import { previewLocal, previewPath } from './dry-run.ts'
-import { cacheFolder, FileCache } from './file-cache.ts'
 import { publishOptionsOf, sourceFlags, versionFlags } from './flags.ts'
 import {
   encryptionFlags,
@@ -31,7 +30,8 @@ import {
   warnOfOldVersions
 } from './folder-encryption.ts'
 import { jobOptions, reportingStored, requireBase, requireSameName, requireSource } from './job-guards.ts'
-import { openLocal } from './local-source.ts'
+import { cacheFolder, FileCache } from './local/file-cache.ts'
+import { openLocal } from './local/source.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
 import { printPaths } from './print-changes.ts'
 import { openBase, type PublishBase } from './publish-base.ts'

@@ -6,7 +6,7 @@ import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
 import { chunksOf, type Found, linkTargetOf } from '../upload/files.ts'
-import type { LocalContent } from './local-content.ts'
+import type { LocalContent } from './local/content.ts'
 
 export const isSite = (name: string): boolean => name.startsWith(sitePrefix)
 

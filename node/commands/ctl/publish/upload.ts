@@ -2,7 +2,7 @@
 import type { ChangeCounts } from '../../../../src/content/versions/changes.ts'
 import type { NameState, PublishOptions, PublishResult } from '../../../../src/content/versions/names.ts'
 import type { Totals } from '../upload/files.ts'
-import type { Source } from './compare.ts'
+import type { Source } from './local/compare.ts'
 
 export interface Upload extends Source {
   readonly name: string

@@ -8,7 +8,7 @@ import { systemClock } from '../../../../src/base/component.ts'
 import type { Json } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { command, type CtlContext, text, toggle, UsageError } from '../command.ts'
-import { duration } from '../duration-flags.ts'
+import { duration } from '../flags/duration.ts'
 import { parseMachineId } from '../ids.ts'
 import { WaitTimeoutError } from '../wait.ts'
 

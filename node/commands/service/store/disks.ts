@@ -5,7 +5,7 @@ import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { table, wrapped } from '../../ctl/format/table.ts'
-import { withProgress } from '../../ctl/with-progress.ts'
+import { withProgress } from '../../ctl/progress/with-progress.ts'
 import { doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags } from './locate.ts'
 

@@ -18,7 +18,7 @@ import { wrapped } from '../../format/table.ts'
 import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
 import { loadInventory } from '../../overview.ts'
-import { isInteractive, statusLine } from '../../progress.ts'
+import { isInteractive, statusLine } from '../../progress/progress.ts'
 import { soleSignerWarning } from '../share/ipns.ts'
 import { changeRole, decisionFlags } from './change-access.ts'
 

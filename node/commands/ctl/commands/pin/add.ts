@@ -2,9 +2,9 @@
 import { listedRequest } from '../../../../../src/api/pin-lists/request.ts'
 import type { PinRequest } from '../../../../../src/model/pin/pin.ts'
 import { command, integer, text, UsageError } from '../../command.ts'
+import { factorsOf, pinFlags, pinRequest } from '../../flags/pin-options.ts'
 import { parseTargets } from '../../ids.ts'
 import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../../lists/lists.ts'
-import { factorsOf, pinFlags, pinRequest } from '../../pin-options.ts'
 import { printChanges, waitFlags } from '../../wait.ts'
 
 export const pinAdd = command({

@@ -1,9 +1,9 @@
 /** `ipfs-cluster-ctl pin ls`. */
 import { command, text } from '../../command.ts'
+import { printSelected, rejectSelection, selectionFlags } from '../../flags/selection.ts'
 import { formatPin } from '../../format/pin.ts'
 import { parseCid } from '../../ids.ts'
 import { printEach } from '../../many.ts'
-import { printSelected, rejectSelection, selectionFlags } from '../../selection.ts'
 
 export const pinLs = command({
   usage: '[CID]…',

@@ -5,11 +5,11 @@ import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { quoted } from '../../../invocation.ts'
 import { command, type CtlContext, text, toggle, UsageError } from '../../command.ts'
-import { duration } from '../../duration-flags.ts'
 import { printResults, supported } from '../../editing.ts'
+import { duration } from '../../flags/duration.ts'
+import { filterFlags, filterOf } from '../../flags/selection.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToRestore, isRemovedName, nameOfPin } from '../../lookup/removed-pins.ts'
-import { filterFlags, filterOf } from '../../selection.ts'
 
 const formatPin = (pin: JsonObject): string => `${asText(pin['cid'], 'cid')} | ${nameOfPin(pin)}`
 

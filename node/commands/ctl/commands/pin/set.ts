@@ -7,13 +7,13 @@ import type { PinEdit } from '../../../../../src/model/pin/editing.ts'
 import { copiesFlag } from '../../../copies.ts'
 import type { Flag, Values } from '../../command.ts'
 import { command, integer, optional, repeated, toggle, UsageError } from '../../command.ts'
-import { duration } from '../../duration-flags.ts'
 import { printResults, withProgress } from '../../editing.ts'
+import { duration } from '../../flags/duration.ts'
+import { metadataOf } from '../../flags/pin-options.ts'
+import { filterFlags, filterOf } from '../../flags/selection.ts'
 import { formatPin } from '../../format/pin.ts'
 import { askToConfirm, failOn, requireTerminal } from '../../lists/lists.ts'
 import { namesNote, resolveCids } from '../../lookup/resolve.ts'
-import { metadataOf } from '../../pin-options.ts'
-import { filterFlags, filterOf } from '../../selection.ts'
 
 const factor = (help: string, name: string): Flag<number | undefined> => ({
   ...integer(help, name),

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl pin update`. */
 import { command } from '../../command.ts'
+import { pinFlags, pinRequest } from '../../flags/pin-options.ts'
 import { parseCid, parseTarget } from '../../ids.ts'
-import { pinFlags, pinRequest } from '../../pin-options.ts'
 import { printOutcome, waitFlags } from '../../wait.ts'
 
 export const pinUpdate = command({

@@ -31,7 +31,7 @@ import {
 import { shareKey } from '../../../../../src/model/pin/sharing.ts'
 import type { CtlContext } from '../../command.ts'
 import { command, ifGiven, isForPerson, optional, toggle, UsageError } from '../../command.ts'
-import { duration } from '../../duration-flags.ts'
+import { duration } from '../../flags/duration.ts'
 import { formatDate, table } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
 import { siteAddress } from '../../lookup/address.ts'

@@ -9,12 +9,12 @@ import { CID } from 'multiformats/cid'
 import { type BigIntStats, lstatSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Environment } from '../../../../src/config/config.ts'
-import type { Linked } from '../../../../src/content/adder/directory.ts'
-import { writeAtomic } from '../../../system/files.ts'
-import { sha256, withChecksum, withoutChecksum } from '../folder-base/base-file.ts'
-import { type Found, onDisk } from '../upload/files.ts'
-import { cacheMarker } from '../upload/own-folders.ts'
+import type { Environment } from '../../../../../src/config/config.ts'
+import type { Linked } from '../../../../../src/content/adder/directory.ts'
+import { writeAtomic } from '../../../../system/files.ts'
+import { sha256, withChecksum, withoutChecksum } from '../../folder-base/base-file.ts'
+import { type Found, onDisk } from '../../upload/files.ts'
+import { cacheMarker } from '../../upload/own-folders.ts'
 
 /**
  * A file that changed less than this many ms ago is not cached. A second change might leave its timestamps the same:

@@ -1,15 +1,15 @@
 /** Converts the file or folder that is passed to `publish` into the entries of a version. */
 import { realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
-import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
-import type { Encryption } from '../../../../src/content/encryption/cipher.ts'
-import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
-import type { StoredNode } from '../../../../src/content/versions/merge/nodes.ts'
-import { UsageError } from '../command.ts'
-import type { ReadLog } from '../folder-base/read-log.ts'
-import { chunksOf, fileError, type Found, statOf, type Totals } from '../upload/files.ts'
-import type { LocalSource, LocalWalk, ReadOptions } from '../upload/local-walk.ts'
+import type { UploadEntry } from '../../../../../src/api/multipart/writer.ts'
+import { nameOfBytes } from '../../../../../src/base/encoding/file-names.ts'
+import type { Encryption } from '../../../../../src/content/encryption/cipher.ts'
+import type { FileMetadata } from '../../../../../src/content/ipfs/dag/unixfs-node.ts'
+import type { StoredNode } from '../../../../../src/content/versions/merge/nodes.ts'
+import { UsageError } from '../../command.ts'
+import type { ReadLog } from '../../folder-base/read-log.ts'
+import { chunksOf, fileError, type Found, statOf, type Totals } from '../../upload/files.ts'
+import type { LocalSource, LocalWalk, ReadOptions } from '../../upload/local-walk.ts'
 
 export interface EntryOptions extends ReadOptions {
   /** The stored ciphertexts to send instead of encrypting these paths again, so that their blocks are stored once. */

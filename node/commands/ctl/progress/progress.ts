@@ -1,8 +1,8 @@
 /** Progress bars on a terminal's stderr. */
-import { formatCount } from '../../../src/base/encoding/counts.ts'
-import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
-import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
-import { humanBytes } from './format/humanize.ts'
+import { formatCount } from '../../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asObject, asText } from '../../../../src/base/encoding/go/json.ts'
+import { humanBytes } from '../format/humanize.ts'
 
 const interval = 100
 const width = 24

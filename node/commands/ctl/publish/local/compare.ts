@@ -1,19 +1,23 @@
 /** Hashes local content as the server would, and converts its differences from a stored version to an edit. */
 import type { CID } from 'multiformats/cid'
-import { yieldEvery } from '../../../../src/base/async/turns.ts'
-import type { Linked, PutBlock } from '../../../../src/content/adder/directory.ts'
-import { FolderEdit } from '../../../../src/content/adder/folder-edit.ts'
-import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
-import { type Change, storedTree, type Tree } from '../../../../src/content/versions/changes.ts'
-import { planEdit } from '../../../../src/content/versions/merge/edit-plan.ts'
-import type { StoredNode, TreeNode } from '../../../../src/content/versions/merge/nodes.ts'
-import type { PathMove } from '../../../../src/content/versions/names.ts'
-import { type Attributes, importFolder, importSingleFile } from '../../../../src/features/publishing/import-content.ts'
-import type { PublishContext } from '../lookup/requests.ts'
-import { uploadBar } from '../progress.ts'
-import { type Found, streamedEntries, type Totals } from '../upload/files.ts'
+import { yieldEvery } from '../../../../../src/base/async/turns.ts'
+import type { Linked, PutBlock } from '../../../../../src/content/adder/directory.ts'
+import { FolderEdit } from '../../../../../src/content/adder/folder-edit.ts'
+import type { BlockGet } from '../../../../../src/content/ipfs/dag/resolve.ts'
+import { type Change, storedTree, type Tree } from '../../../../../src/content/versions/changes.ts'
+import { planEdit } from '../../../../../src/content/versions/merge/edit-plan.ts'
+import type { StoredNode, TreeNode } from '../../../../../src/content/versions/merge/nodes.ts'
+import type { PathMove } from '../../../../../src/content/versions/names.ts'
+import {
+  type Attributes,
+  importFolder,
+  importSingleFile
+} from '../../../../../src/features/publishing/import-content.ts'
+import type { PublishContext } from '../../lookup/requests.ts'
+import { uploadBar } from '../../progress/progress.ts'
+import { type Found, streamedEntries, type Totals } from '../../upload/files.ts'
+import type { ReadableTree } from '../versions.ts'
 import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
-import type { ReadableTree } from './versions.ts'
 
 export interface HashedContent {
   readonly tree: ReadableTree

@@ -1,6 +1,6 @@
 /** Flags whose value is a duration. */
-import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
-import { type Flag, UsageError } from './command.ts'
+import { parseDuration } from '../../../../src/base/encoding/go/duration.ts'
+import { type Flag, UsageError } from '../command.ts'
 
 /** Defines a flag for a Go-style duration, parsed to ms. Defaults to 0. */
 export const duration = (help: string, ...names: readonly string[]): Flag<number> => ({

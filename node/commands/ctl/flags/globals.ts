@@ -1,5 +1,5 @@
 /** Global options, which precede the command. */
-import { integer, text, toggle, versionFlag, withDefault } from './command.ts'
+import { integer, text, toggle, versionFlag, withDefault } from '../command.ts'
 
 export const globalFlags = {
   // An empty `--host` is rejected instead of selecting the local peer, because it may come from an unset shell

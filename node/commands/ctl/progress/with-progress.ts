@@ -1,7 +1,7 @@
 /** Shows the progress of a command that can run for hours, also in a log. */
-import { advancedOnChange } from '../../system/progress-channel.ts'
-import type { Streams } from '../prompt.ts'
-import { wrapped } from './format/table.ts'
+import { advancedOnChange } from '../../../system/progress-channel.ts'
+import type { Streams } from '../../prompt.ts'
+import { wrapped } from '../format/table.ts'
 import { isInteractive, statusLine } from './progress.ts'
 
 export interface Progress {

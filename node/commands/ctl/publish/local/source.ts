@@ -1,12 +1,12 @@
 /** Opens a file or folder of this computer for a new version, and checks that it may be published. */
-import { printable } from '../../../../src/base/encoding/printable.ts'
-import { shortList } from '../../../../src/base/format-list.ts'
-import type { NameState } from '../../../../src/content/versions/names.ts'
-import { type CtlContext, UsageError } from '../command.ts'
-import type { Totals } from '../upload/files.ts'
-import { listedPath, LocalWalk, type WalkFlags } from '../upload/local-walk.ts'
-import { allowedHidden, type VersionFlags } from './flags.ts'
-import { LocalContent } from './local-content.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../../src/base/format-list.ts'
+import type { NameState } from '../../../../../src/content/versions/names.ts'
+import { type CtlContext, UsageError } from '../../command.ts'
+import type { Totals } from '../../upload/files.ts'
+import { listedPath, LocalWalk, type WalkFlags } from '../../upload/local-walk.ts'
+import { allowedHidden, type VersionFlags } from '../flags.ts'
+import { LocalContent } from './content.ts'
 
 type Flags = VersionFlags & WalkFlags & { readonly allowShrink: boolean, readonly dryRun?: boolean }
 type Context = CtlContext & { readonly flags: Flags }

@@ -1,11 +1,11 @@
 /** Flags shared by all commands that create pins. */
-import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
-import type { PinRequest } from '../../../src/model/pin/pin.ts'
-import { StepError } from '../cli/flags.ts'
-import { copiesFlag } from '../copies.ts'
-import type { Values } from './command.ts'
-import { integer, repeated, text } from './command.ts'
-import { parsePeers } from './ids.ts'
+import { parseDuration } from '../../../../src/base/encoding/go/duration.ts'
+import type { PinRequest } from '../../../../src/model/pin/pin.ts'
+import { StepError } from '../../cli/flags.ts'
+import { copiesFlag } from '../../copies.ts'
+import type { Values } from '../command.ts'
+import { integer, repeated, text } from '../command.ts'
+import { parsePeers } from '../ids.ts'
 
 export const pinFlags = {
   copies: copiesFlag('copies to keep'),

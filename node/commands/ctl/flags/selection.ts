@@ -1,10 +1,10 @@
 /** Filter and pagination flags for commands that list pins. */
-import type { SelectionRequest } from '../../../src/api/client/requests/query.ts'
-import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
-import { asText } from '../../../src/base/encoding/go/json.ts'
-import type { CommandContext, Values } from './command.ts'
-import { dashed, integer, repeated, text, UsageError } from './command.ts'
-import { parseCid } from './ids.ts'
+import type { SelectionRequest } from '../../../../src/api/client/requests/query.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
+import type { CommandContext, Values } from '../command.ts'
+import { dashed, integer, repeated, text, UsageError } from '../command.ts'
+import { parseCid } from '../ids.ts'
 import { metadataOf } from './pin-options.ts'
 
 export const filterFlags = {
