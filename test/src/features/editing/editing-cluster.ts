@@ -37,12 +37,15 @@ export class EditingCluster extends TestCluster {
     return super.create({ ...options, store, components: { store, pinEditor: pinEditor(), ...components } })
   }
 
-  /** Advances the clock until the promise settles. */
+  /**
+   * Advances the clock until the promise settles. The clock also runs while the work only waits for the event loop, as
+   * an upload does for each of its files, so the limit is far above the time that any request takes.
+   */
   async run<T> (work: Promise<T>): Promise<T> {
     let isDone = false
     const done = work.finally(() => isDone = true)
     done.catch(() => {})
-    await this.until(() => expect(isDone).toBe(true))
+    await this.until(() => expect(isDone).toBe(true), 3_600_000)
     return await done
   }
 
