@@ -128,10 +128,13 @@ test("two users cannot list, read or remove each other's photos by any route", a
     if (status !== 403 && status !== 404) answered.push(`${method.toUpperCase()} ${pattern}`)
   }
   expect(answered.sort()).toEqual([
+    'GET /account',
+    'GET /account/files',
     'GET /health',
     'GET /health',
     'GET /health/ready',
     'GET /names',
+    'GET /rewards/enabled',
     'GET /sharing/links'
   ])
 
