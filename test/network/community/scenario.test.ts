@@ -199,7 +199,8 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const [account] = (await steady.daemon.get<BalanceJson>(`/rewards/peers/${steady.id}/balance`)).accounts
     const transfers = sumByAddress(paid.map(({ operator, amountMicro }) => [operator, amountMicro]))
     expect(account?.paidMicro).toBe(String(transfers[addressOf(steady)]))
-    expect(await steady.daemon.run(documented('docs/rewards.md', 'rewards balance'))).toContain('SEPA batch 4711')
+    const balance = await steady.daemon.run(documented('docs/rewards.md', 'pinswarm rewards balance'))
+    expect(balance).toContain('SEPA batch 4711')
     await expectReplicas(factor)
   })
 
