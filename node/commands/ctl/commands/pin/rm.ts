@@ -99,7 +99,6 @@ recognized, nothing is unpinned: choose the field with --field.
 removed while a reconciler was changing their holders. To keep one of them, add it again first.`,
   examples: [
     ['pin rm photos', 'remove a file or folder'],
-    ['pin rm --wait QmT78z…', 'wait until every machine has removed it'],
     ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation'],
     ['pin rm --reappeared', 'list the reappeared files, and remove them after a confirmation']
   ],
@@ -107,7 +106,8 @@ removed while a reconciler was changing their holders. To keep one of them, add 
     ...listFlags,
     reappeared: toggle('remove all reappeared files'),
     yes: toggle('with --from, --reappeared or a published name: do not ask for confirmation', 'y'),
-    ...waitFlags
+    ...waitFlags,
+    wait: toggle("wait until this server's pinset has the removal; the other machines are not asked", 'w')
   },
   run: async (context) => {
     const { client, args, flags, signal } = context
