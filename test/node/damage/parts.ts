@@ -35,7 +35,9 @@ const harmless: Outcome = {}
 const neverChanges = 'it never changes'
 const refused = (says: RegExp, ...remedy: Step[]): Outcome => ({ refuses: true, says, remedy })
 const reported = (says: RegExp, ...remedy: Step[]): Outcome => ({ says, remedy })
-const notWritable = (name: string): Outcome => ({ says: new RegExp(`${name}.*Make it writable`) })
+const notWritable = (name: string): Outcome => ({
+  says: new RegExp(`${name}.*(?:Make it writable|Check the owner and the permissions)`)
+})
 const notWritableAtStart = (name: string): Outcome => ({ ...notWritable(name), refuses: true })
 
 const accept = 'service store accept'
