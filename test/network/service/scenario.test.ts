@@ -29,6 +29,8 @@ const shortTerms = {
   retryAfterMs: [],
   closeAfterMs: 5000
 } satisfies Partial<Terms>
+/** The manual's `--minimum-payout`, in millionths of the unit. A smaller balance is carried over instead of paid. */
+const minimumPayout = 5_000_000
 
 const textOf = (bytes: number): string => randomBytes(bytes / 2).toString('hex')
 const sizeOf = (files: Files): number => Object.values(files).join('').length
@@ -70,16 +72,22 @@ async function admitOwners (payer: Daemon, owners: readonly Daemon[]): Promise<v
   await payer.run(documented('docs/community.md', 'rewards admit', { 'PEER1 PEER2 PEER3': ids.join(' ') }))
 }
 
-/** Waits for an epoch in which every owner earns, and pays it as in "Pay a month". */
+/** Waits until every owner has earned the minimum payout, and pays them as in "Pay a month". */
 async function pay (payer: Daemon, owners: readonly Daemon[]): Promise<void> {
   const addresses = owners.map(addressOf).toSorted()
   const paidIn = (lines: ReadonlyArray<{ readonly operator: string, readonly amountMicro: string }>) =>
     lines.filter(({ amountMicro }) => amountMicro !== '0').map(({ operator }) => operator).toSorted()
   const epoch = await eventually(async () => {
-    const last = (await payer.get<OverviewJson>('/rewards')).epochs.find(({ state }) => state === 'agreed')
-    const { lines } = await payer.get<EpochJson>(`/rewards/epochs/${last?.epoch}`)
-    expect(paidIn(lines), JSON.stringify(lines)).toEqual(addresses)
-    return last?.epoch
+    const agreed = (await payer.get<OverviewJson>('/rewards')).epochs.filter(({ state }) => state === 'agreed')
+    const epochs = await Promise.all(
+      agreed.map(async (each) => await payer.get<EpochJson>(`/rewards/epochs/${each.epoch}`))
+    )
+    const lines = epochs.flatMap((each) => each.lines)
+    for (const address of addresses) {
+      const earned = lines.reduce((sum, line) => sum + (line.operator === address ? Number(line.amountMicro) : 0), 0)
+      expect(earned, JSON.stringify(lines)).toBeGreaterThanOrEqual(minimumPayout)
+    }
+    return agreed[0]?.epoch
   })
   await payer.run(
     documented('docs/community.md', '# issue it', { '--month 2027-01': `--through ${epoch} --skip-open` })
