@@ -35,9 +35,8 @@ const harmless: Outcome = {}
 const neverChanges = 'it never changes'
 const refused = (says: RegExp, ...remedy: Step[]): Outcome => ({ refuses: true, says, remedy })
 const reported = (says: RegExp, ...remedy: Step[]): Outcome => ({ says, remedy })
-const notWritable = (name: string): Outcome => ({
-  says: new RegExp(`${name}.*(?:Make it writable|Check the owner and the permissions)`)
-})
+const notWritable = (name: string): Outcome => ({ says: new RegExp(`${name}.*Make it writable`) })
+const writeDenied = (name: string): Outcome => ({ says: new RegExp(`${name}.*Check the owner and the permissions`) })
 const notWritableAtStart = (name: string): Outcome => ({ ...notWritable(name), refuses: true })
 
 const accept = 'service store accept'
@@ -117,7 +116,7 @@ const keysAndLists: readonly Part[] = [{
   missing: { manual: 'Its tokens stop working' },
   older: { manual: olderCopy, returns: ['token'] },
   flipped: damagedTokens,
-  unwritable: notWritable('tokens.json')
+  unwritable: writeDenied('tokens.json')
 }, {
   name: 'upload tokens',
   paths: ['upload-tokens/*.json'],
@@ -126,7 +125,7 @@ const keysAndLists: readonly Part[] = [{
   missing: { manual: 'Its tokens stop working' },
   older: { manual: olderCopy, returns: ['upload token'] },
   flipped: damagedTokens,
-  unwritable: notWritable('upload-tokens')
+  unwritable: writeDenied('upload-tokens')
 }, {
   name: 'local tokens',
   paths: ['{admin,invite}.token'],
