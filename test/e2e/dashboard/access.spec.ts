@@ -155,6 +155,10 @@ test('a phone that has joined shares a file, and its links outlive its revocatio
   const press = async (name: string): Promise<void> => await dialog.getByRole('button', { name }).first().click()
   // Only the server itself can open a gateway on its loopback address.
   await expect(dialog).toContainText('Links need a gateway that other devices can reach')
+  // After its restart, the server lists the tab only when the next ping arrives.
+  const findTab = async () => (await server.client.members()).find(({ kind }) => kind === 'tab')
+  await expect.poll(findTab).toBeDefined()
+  const tab = await findTab()
 
   await server.stop()
   await page.keyboard.press('Escape')
@@ -185,7 +189,6 @@ test('a phone that has joined shares a file, and its links outlive its revocatio
   expect(await open(revoked)).toBe(404)
   await press('Create private link')
   const kept = await shownLink()
-  const tab = (await server.client.members()).find(({ kind }) => kind === 'tab')
   await expect(dialog.getByRole('listitem')).toHaveText([new RegExp(`^Ana.*By ${tab?.name}`)])
   await expectInside(page)
   await expectAccessible(page)
