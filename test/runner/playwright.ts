@@ -1,5 +1,6 @@
 /** Runs Playwright, and reads its report. */
 import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import { type CommandOptions, readReport, runCommand } from './command.ts'
 import type { Outcome } from './outcome.ts'
 import { root } from './suites.ts'
@@ -9,7 +10,7 @@ interface PlaywrightTest {
   readonly status: Status
   /** The fixtures of `test/e2e/support` add the seconds of CPU time, with the type `cpu`. */
   readonly annotations: ReadonlyArray<{ readonly type: string, readonly description?: string }>
-  readonly results: ReadonlyArray<{ readonly duration: number }>
+  readonly results: ReadonlyArray<{ readonly duration: number, readonly error?: { readonly stack?: string } }>
 }
 
 interface PlaywrightSuite {
@@ -31,10 +32,16 @@ interface PlaywrightReport {
 
 type Status = 'expected' | 'unexpected' | 'flaky' | 'skipped'
 
-/** Returns `suite: test` for every test that ended with one of these statuses. */
+/** Returns the start of a test's error and the line that threw it, or nothing if the test has not failed. */
+function errorLines ({ results }: PlaywrightTest): readonly string[] {
+  const lines = stripVTControlCharacters(results[0]?.error?.stack ?? '').split('\n').filter((line) => line !== '')
+  return lines.filter((line, index) => index < 8 || line.trim().startsWith('at '))
+}
+
+/** Returns `suite: test`, followed by any error, for every test that ended with one of these statuses. */
 const namesBelow = (suite: PlaywrightSuite, ends: readonly Status[]): readonly string[] => [
-  ...suite.specs.filter(({ tests }) => tests.some(({ status }) => ends.includes(status))).map(({ title }) =>
-    `${suite.title}: ${title}`
+  ...suite.specs.filter(({ tests }) => tests.some(({ status }) => ends.includes(status))).map(({ title, tests }) =>
+    [`${suite.title}: ${title}`, ...tests.flatMap(errorLines)].join('\n  ')
   ),
   ...(suite.suites ?? []).flatMap((below) => namesBelow(below, ends))
 ]
