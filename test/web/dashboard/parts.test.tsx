@@ -3,6 +3,8 @@ import type { ComponentChild } from 'preact'
 import { render } from 'preact'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { ClusterClient } from '../../../src/api/client.ts'
+import { ApiError } from '../../../src/api/errors.ts'
+import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
 import { InsufficientAllocationsError } from '../../../src/base/errors.ts'
 import { forgetTab, rememberPeer } from '../../../web/dashboard/session/saved-settings.ts'
 import type { Start } from '../../../web/dashboard/session/start.ts'
@@ -11,6 +13,8 @@ import { AddDrop } from '../../../web/dashboard/views/add/drop.tsx'
 import { PinForm } from '../../../web/dashboard/views/add/pin.tsx'
 import { ConnectPage } from '../../../web/dashboard/views/connect/connect.tsx'
 import { QrCode } from '../../../web/dashboard/views/invite/qr-code.tsx'
+import { ShareDialog } from '../../../web/dashboard/views/share/dialog.tsx'
+import { testCid } from '../../contract/values.ts'
 import { TestSession } from './session.ts'
 
 function draw (node: ComponentChild): HTMLElement {
@@ -140,4 +144,19 @@ it('hides the drop overlay even if a form handles the drop', async () => {
   }).not.toBeNull()
   drag('drop')
   await expect.poll(() => root.querySelector('.drop-veil')).toBeNull()
+})
+
+it('loads the Share dialog of a tab by itself once a server is ready', async () => {
+  let isReady = false
+  const routes = sharingRoutes(async () => {
+    if (!isReady) throw new ApiError(503, 'the server is starting or stopping')
+    return { url: 'https://gateway.example.org', serves_all: false, public_network: false, kubo: false }
+  })
+  const session = Object.assign(new TestSession(undefined, { routes }), { mode: 'tab' })
+  const item = { cid: testCid(1).toString(), name: 'trip.txt' }
+  await session.client.pin(item.cid, { name: item.name })
+  const root = draw(<ShareDialog session={session} item={item} onChange={() => {}} onClose={() => {}} />)
+  await vi.waitFor(() => expect(root.textContent).toContain('the server is starting'), { timeout: 15_000 })
+  isReady = true
+  await vi.waitFor(() => expect(root.textContent).toContain('Make public'), { timeout: 15_000 })
 })

@@ -23,7 +23,7 @@ import { PublicLink } from './public-link.tsx'
 import { aboutServer, loadShareState, parentWarnings, searchFor, type ShareSectionProps } from './state.ts'
 import '../../styles/share.css'
 
-/** Time between updates of the announcement status, in ms. */
+/** Time in ms between updates of the announcement status, and between attempts to reach a server. */
 const refreshInterval = 3000
 
 interface ShareDialogProps {
@@ -116,10 +116,12 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
   )
   const found = valueOf(searched)
   const isAnnouncing = isPublic && state.info.announce !== undefined
+  // No event tells a tab that a server has finished starting, or that one has joined the tabs which it reaches.
+  const refreshes = isAnnouncing || (loaded.kind === 'failed' && hasStatus(loaded.error, 503))
   useEffect(() => {
-    const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
+    const timer = refreshes ? setInterval(reload, refreshInterval) : undefined
     return () => clearInterval(timer)
-  }, [isAnnouncing, reload])
+  }, [refreshes, reload])
   // In a tab, a change of the pin may arrive after the server has confirmed it.
   useEffect(() =>
     session.live.subscribe(['pin:added'], (event) => {
