@@ -48,6 +48,7 @@ import { MetricSync } from '../members/metric-sync.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
+import type { Reachability } from '../members/reachability.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
 import { MetricsWait } from '../pins/metrics-wait.ts'
@@ -151,10 +152,11 @@ export function assemblePeer<Replication extends ReplicationService> (
       if (member.state === 'silent') drains?.stopped(member.id)
     }
   })
+  const { reachability } = members
   const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))
   const heads = isCrdt(consensus) ? new HeadsQuery({ ...context, consensus, members }) : undefined
   const metricSync = heads && monitor.exchange && new MetricSync(context, monitor.exchange)
-  const parting = new Parting({ ...context, members })
+  const parting = new Parting({ ...context, reachability })
   const leaf: LeafServices | undefined = components.isLeaf === true
     ? assembleLeaf({ context, members, metricSync, discovery, parting, hasWork: () => deferred?.isEmpty === false })
     : undefined
@@ -164,21 +166,22 @@ export function assemblePeer<Replication extends ReplicationService> (
   const metricsWait = new MetricsWait({
     ...context,
     members,
+    reachability,
     isEligible,
     isConnecting: () => connection.state === 'connecting'
   })
   const pipeline: PinPipeline = new PinPipeline({
     ...context,
-    members,
+    reachability,
     metricsWait,
     replicas: holders,
     deferred,
     draining: () => drains?.draining() ?? new Set(),
-    unreachable: () => members.unreachable(),
+    unreachable: () => reachability.unreachable(),
     isSteady: (peer) => replication?.isSteady(peer.toString()) === true,
     space: () => replication?.space
   })
-  const upload = (): PeerAdderComponents => adderComponents(context, pipeline, members, logger, replication?.space)
+  const upload = (): PeerAdderComponents => adderComponents(context, pipeline, reachability, logger, replication?.space)
   const guards: EditorGuards = {
     members: () => members.all(),
     requireTrust: async (abort) => await acceptance.require(abort),
@@ -197,7 +200,7 @@ export function assemblePeer<Replication extends ReplicationService> (
   })
   if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent }, editor.handlers)
   const status = new StatusService(context)
-  const peers = new PeersService({ ...context, unreachable: () => members.unreachable() })
+  const peers = new PeersService({ ...context, unreachable: () => reachability.unreachable() })
   const background = new Background({
     context,
     bootstrap,
@@ -225,6 +228,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     ...context,
     members: () => members.all(),
     membership: members,
+    reachability,
     holders,
     acceptance,
     store: components.store,
@@ -414,7 +418,7 @@ function createContext (
 const adderComponents = (
   { self, rpc, connector, monitor, clock, options, lookup, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
-  members: Members,
+  reachability: Reachability,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
 ): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'prepareChoice' | 'refuseOffline'> => ({
@@ -428,7 +432,7 @@ const adderComponents = (
   },
   allocate: pipeline.allocateNew.bind(pipeline),
   prepareChoice: pipeline.prepareChoice.bind(pipeline),
-  refuseOffline: members.refuseOffline.bind(members),
+  refuseOffline: reachability.refuseOffline.bind(reachability),
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, abort = {}) => {

@@ -6,6 +6,7 @@ import type { PeerContext } from '../components.ts'
 import type { Holders } from '../holders/holders.ts'
 import type { Acceptance } from '../members/acceptance.ts'
 import type { Members } from '../members/members.ts'
+import type { Reachability } from '../members/reachability.ts'
 import type { RemovalGuard } from '../members/remove-peer.ts'
 import type { SpaceLedger } from '../pins/space-ledger.ts'
 import type { Member } from '../types.ts'
@@ -16,7 +17,8 @@ export interface ReplicationComponents extends PeerContext {
   readonly acceptance: Acceptance
   readonly holders: Holders
   readonly members: () => readonly Member[]
-  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'goneSince' | 'removedName' | 'isClockReliable'>
+  readonly membership: Pick<Members, 'all' | 'forget' | 'goneSince' | 'removedName' | 'isClockReliable'>
+  readonly reachability: Pick<Reachability, 'left'>
   /** Returns true once the peer publishes its ping. */
   readonly isReady: () => boolean
   /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */

@@ -9,15 +9,15 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import type { AbortOptions, Startable } from '../../base/component.ts'
 import type { ByteStream } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
-import type { Members } from '../members/members.ts'
 import { profileOf } from '../members/peer-profile.ts'
+import type { Reachability } from '../members/reachability.ts'
 
 export const partingProtocol = '/pinswarm/parting/1.0.0'
 const timeout = 5000
 const ended = new Error('the announcement has ended')
 
 interface Components extends Pick<PeerContext, 'transport' | 'monitor' | 'clock' | 'log'> {
-  readonly members: Pick<Members, 'expectClose'>
+  readonly reachability: Pick<Reachability, 'expectClose'>
 }
 
 export class Parting implements Startable {
@@ -60,7 +60,7 @@ export class Parting implements Startable {
   }
 
   async #release (peer: PeerId): Promise<void> {
-    this.#components.members.expectClose(peer)
+    this.#components.reachability.expectClose(peer)
     await this.#components.transport.stopRedialing?.(peer)
   }
 

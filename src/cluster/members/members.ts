@@ -50,9 +50,9 @@ const retention = 7 * 24 * 3_600_000
 const searchInterval = 24 * 3_600_000
 
 export class Members {
+  readonly reachability: Reachability
   readonly #components: MembersComponents
   readonly #table: MemberTable
-  readonly #reachability: Reachability
   /** The monotonic time at which each peer last connected or came online. */
   readonly #arrivedAt = new LruMap<string, number>(maxPeers)
   #startedAt = Infinity
@@ -66,7 +66,7 @@ export class Members {
   constructor (components: MembersComponents) {
     this.#components = components
     this.#table = new MemberTable(components)
-    this.#reachability = new Reachability(components, this.#table)
+    this.reachability = new Reachability(components, this.#table)
     this.#accompaniedAt = monotonicTime(components.clock)
   }
 
@@ -157,7 +157,7 @@ export class Members {
         if (!this.#isLoaded && ++polls % pollsPerLoad === 0) await load()
         await this.refresh(options)
       }, { signal, onError }),
-      every(clock, recheckInterval, async (options) => await this.#reachability.recheck(options), { signal, onError })
+      every(clock, recheckInterval, async (options) => await this.reachability.recheck(options), { signal, onError })
     ])
   }
 
@@ -166,18 +166,10 @@ export class Members {
     for (const peer of allocations) this.#holds(peer)
   }
 
-  // `Reachability` describes these methods.
-  readonly refuseOffline: Reachability['refuseOffline'] = (peer, abort) => this.#reachability.refuseOffline(peer, abort)
-  readonly knownReachability: Reachability['knownReachability'] = (peer) => this.#reachability.knownReachability(peer)
-  readonly contact: Reachability['contact'] = (peer, abort) => this.#reachability.contact(peer, abort)
-  readonly unreachable: Reachability['unreachable'] = () => this.#reachability.unreachable()
-  readonly expectClose: Reachability['expectClose'] = (peer) => this.#reachability.expectClose(peer)
-  readonly left: Reachability['left'] = (peer, abort) => this.#reachability.left(peer, abort)
-
   /** Called when a peer connects. */
   connected (peer: PeerId): void {
     this.#arrivedAt.set(peer.toString(), monotonicTime(this.#components.clock))
-    this.#reachability.reached(peer)
+    this.reachability.reached(peer)
   }
 
   /**

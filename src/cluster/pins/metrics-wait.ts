@@ -13,12 +13,14 @@ import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import { type Members, newcomerTime } from '../members/members.ts'
 import { isOnline, isTab, onlinePeers, validMetric } from '../members/peer-profile.ts'
+import type { Reachability } from '../members/reachability.ts'
 import { union } from './repeated-add.ts'
 
 interface Components
   extends Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'allocator' | 'scale' | 'rpc' | 'clock' | 'log'>
 {
-  readonly members: Pick<Members, 'isNewcomer' | 'unreachable' | 'contact'>
+  readonly members: Pick<Members, 'isNewcomer'>
+  readonly reachability: Pick<Reachability, 'unreachable' | 'contact'>
   readonly isEligible: (peer: PeerId) => boolean
   /** Returns true until the first attempt to dial the known peers has ended. */
   readonly isConnecting: () => boolean
@@ -77,8 +79,8 @@ export class MetricsWait {
   /** Returns how many of `count` candidates are missing. An unreachable peer cannot receive an upload. */
   #shortfall (count: number): number {
     if (count <= 0) return 0
-    const { monitor, allocator: { metricNames: [name = 'ping'] }, members, isEligible } = this.#components
-    const unreachable = members.unreachable()
+    const { monitor, allocator: { metricNames: [name = 'ping'] }, reachability, isEligible } = this.#components
+    const unreachable = reachability.unreachable()
     let missing = count
     for (const { peer } of monitor.latestValid(name)) {
       if (!unreachable.has(peer.toString()) && this.#isMeasured(peer) && isEligible(peer) && --missing === 0) break
@@ -95,9 +97,9 @@ export class MetricsWait {
 
   /** Returns the peers that would be candidates if their metrics had arrived, and whose metrics are still due. */
   async #expected (count: number): Promise<readonly PeerId[]> {
-    const { transport, monitor, members, isEligible } = this.#components
+    const { transport, monitor, members, reachability, isEligible } = this.#components
     const unheard = await this.#unheard()
-    const unreachable = members.unreachable()
+    const unreachable = reachability.unreachable()
     const newcomers = union(onlinePeers(monitor), transport.connectedPeers()).filter((peer) =>
       members.isNewcomer(peer) && !unreachable.has(peer.toString()) && monitor.latestPing(peer)?.storageFailed !== true
     )
@@ -127,11 +129,11 @@ export class MetricsWait {
 
   /** Connects to peers, because a server of a small cluster publishes its metrics after each new connection. */
   #greet (peers: readonly PeerId[]): void {
-    const { members, scale, clock } = this.#components
+    const { reachability, scale, clock } = this.#components
     for (const peer of scale.isLarge || peers.length > maxContacts ? [] : peers) {
       this.#tasks.spawn('contacting a peer', async () => {
         await this.#tasks.singleFlight(peer.toString(), async (abort) => {
-          await members.contact(peer, abort)
+          await reachability.contact(peer, abort)
           await clock.sleep(requestTime, abort)
         })
       })

@@ -26,8 +26,8 @@ import type { PeerContext } from '../components.ts'
 import type { FoundPin } from '../freshness/pin-lookup.ts'
 import type { Purpose } from '../freshness/policy.ts'
 import { refusal } from '../freshness/refusals.ts'
-import type { Members } from '../members/members.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
+import type { Reachability } from '../members/reachability.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import type { DeferredAdds } from './deferred-adds.ts'
@@ -47,7 +47,7 @@ interface Components
     Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
-  readonly members: Pick<Members, 'knownReachability' | 'contact'>
+  readonly reachability: Pick<Reachability, 'knownReachability' | 'contact'>
   readonly metricsWait: Pick<MetricsWait, 'until' | 'hasCandidates'>
   /** Keeps the adds that must wait until the pinset is current. */
   readonly deferred: DeferredAdds | undefined

@@ -4,12 +4,12 @@ import type { AbortOptions } from '../../base/component.ts'
 import type { ChoosePeers } from '../../content/adder/components.ts'
 import { fit, type FitOf } from '../../model/pin/fit.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
-import type { Members } from '../members/members.ts'
+import type { Reachability } from '../members/reachability.ts'
 import type { ClusterScale } from '../scale.ts'
 import { union } from './repeated-add.ts'
 
 interface Components {
-  readonly members: Pick<Members, 'knownReachability' | 'contact'>
+  readonly reachability: Pick<Reachability, 'knownReachability' | 'contact'>
   readonly scale: Pick<ClusterScale, 'isLarge'>
 }
 
@@ -20,7 +20,7 @@ const maxRounds = 8
  * only if the user has named it, or if no other peer can take its place.
  */
 export function choosingResponsive (
-  { members, scale: { isLarge } }: Components,
+  { reachability, scale: { isLarge } }: Components,
   pin: Pin,
   choose: ChoosePeers,
   abort: AbortOptions
@@ -30,7 +30,7 @@ export function choosingResponsive (
   return (fitOf) => {
     const results = new Map<string, boolean>()
     const resultOf = (peer: PeerId): boolean | undefined =>
-      results.get(peer.toString()) ?? members.knownReachability(peer)
+      results.get(peer.toString()) ?? reachability.knownReachability(peer)
     // Rank the peers that have responded first, so that only the others are replaced.
     const rankOf: FitOf = (peer) => {
       const [rank, result] = [fitOf?.(peer) ?? fit.free, resultOf(peer)]
@@ -42,7 +42,7 @@ export function choosingResponsive (
       for (let round = 0; round < maxRounds; round++) {
         const untested = chosen.filter((peer) => !results.has(peer.toString()))
         await Promise.all(
-          untested.map(async (peer) => results.set(peer.toString(), await members.contact(peer, abort)))
+          untested.map(async (peer) => results.set(peer.toString(), await reachability.contact(peer, abort)))
         )
         if (untested.every((peer) => results.get(peer.toString()))) break
         chosen = await choose(rankOf)

@@ -93,7 +93,7 @@ export class Background implements Startable {
       }),
       transport.onDisconnect((peer) => {
         this.tasks.spawn('peer liveness check', async (abort) => {
-          await members.left(peer, abort)
+          await members.reachability.left(peer, abort)
         })
       }),
       tracker.onChange(({ status }, progress) => {

@@ -9,6 +9,7 @@ import { FollowerModeError } from '../../../base/errors.ts'
 import type { Store } from '../../../base/store/store.ts'
 import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
+import type { Reachability } from '../../../cluster/members/reachability.ts'
 import { RecordExchange } from '../../../cluster/members/record-exchange.ts'
 import type { RemoveOptions } from '../../../cluster/types.ts'
 import type { DrainRecord } from '../../../network/rpc/methods.ts'
@@ -44,7 +45,8 @@ export interface DrainReconciler {
 
 export interface DrainsComponents extends SurveyComponents, Pick<DrainRemovalComponents, 'lacksChanges'> {
   readonly store?: Store | undefined
-  readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'removedName' | 'isClockReliable'>
+  readonly membership: Pick<Members, 'all' | 'forget' | 'removedName' | 'isClockReliable'>
+  readonly reachability: Pick<Reachability, 'left'>
   readonly reconciler: DrainReconciler
 }
 

@@ -5,6 +5,7 @@ import { type AbortOptions, errorText } from '../../../base/component.ts'
 import type { ErrorCode } from '../../../base/error-codes.ts'
 import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
+import type { Reachability } from '../../../cluster/members/reachability.ts'
 import type { RemoveOptions } from '../../../cluster/types.ts'
 import { enableRepairCommand } from '../problems.ts'
 import type { DrainEvidence } from './evidence.ts'
@@ -13,7 +14,8 @@ import type { BlockedPin } from './status.ts'
 import { DrainSurvey, type SurveyComponents } from './survey.ts'
 
 export interface DrainRemovalComponents extends SurveyComponents {
-  readonly membership: Pick<Members, 'all' | 'left' | 'isClockReliable'>
+  readonly membership: Pick<Members, 'all' | 'isClockReliable'>
+  readonly reachability: Pick<Reachability, 'left'>
   readonly evidenceFor: (peer: PeerId) => DrainEvidence
   /** Returns true if this peer still lacks changes of the pinset that other servers have applied. */
   readonly lacksChanges: () => Promise<boolean>
@@ -123,7 +125,7 @@ export async function removeSafely (
   { force = false, ...options }: RemoveOptions,
   remove: () => Promise<void>
 ): Promise<void> {
-  const { consensus, membership, record } = components
+  const { consensus, membership, reachability, record } = components
   const id = peer.toString()
   const repairs = components.repairs()
   const survey = new DrainSurvey(components, peer, options)
@@ -146,7 +148,7 @@ export async function removeSafely (
     if (member === undefined && repairs && await survey.anyAllocated() !== undefined) {
       return await record(peer, 'removed')
     }
-    if (!isRunning && member?.state === 'present') await membership.left(peer, options)
+    if (!isRunning && member?.state === 'present') await reachability.left(peer, options)
   }
   await remove()
   await afterRemoval(components, peer)

@@ -16,12 +16,12 @@ export async function watched (member: Member): Promise<Replication> {
     members: () => peer.members(),
     membership: {
       all: () => peer.members(),
-      left: async () => {},
       forget: async () => false,
       removedName: () => undefined,
       goneSince: () => new Map(),
       isClockReliable: () => true
     },
+    reachability: { left: async () => {} },
     isReady: () => peer.isReady,
     announce: async () => {}
   })
