@@ -65,11 +65,14 @@ export const withSearchFlag = (text: string): string => text.replace(/the timeou
 /** Replaces Go's words for a timeout in a message, which pinswarm servers also send. */
 export const withPlainTimeout = (text: string): string => text.replaceAll('context deadline exceeded', 'timed out')
 
+/** Says how to write a duration. */
+export const durationForm = 'a number with the unit s, m, h or d, as in 90s, 30m, 6h or 7d'
+
 /** Replaces Go's error for an invalid duration at the end of a message, and says what to write. */
 export const withDurationAdvice = (text: string): string =>
   text.replace(
     /time: (?:invalid|missing unit in|unknown unit "[^"]*" in) duration ("[^"]*")$/,
-    '$1 is not a duration. Write a number with the unit s, m, h or d, as in 30m, 6h or 7d'
+    `$1 is not a duration. Write ${durationForm}`
   )
 
 /** Reads the numbers in Go's message for `not_enough_peers`. */

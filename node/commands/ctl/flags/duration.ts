@@ -1,5 +1,6 @@
 /** Flags whose value is a duration. */
 import { parseDuration } from '../../../../src/base/encoding/go/duration.ts'
+import { durationForm } from '../../../../src/base/foreign-errors.ts'
 import { type Flag, UsageError } from '../command.ts'
 
 /** Defines a flag for a Go-style duration, parsed to ms. Defaults to 0. */
@@ -16,7 +17,7 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
     try {
       ms = /^\d+$/.test(given) ? Number(given) * 1000 : parseDuration(given)
     } catch (cause) {
-      throw invalid('write a number with the unit s, m, h or d, as in 90s, 30m, 6h or 7d', cause)
+      throw invalid(`write ${durationForm}`, cause)
     }
     if (ms < 0) throw invalid('must not be negative')
     return ms
