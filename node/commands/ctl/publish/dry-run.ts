@@ -21,7 +21,7 @@ import { printCopies } from './merge-heads.ts'
 import { printChanges } from './print-changes.ts'
 import { planRescue, printRescue } from './rescue.ts'
 import { isSite, storedSiteNotes } from './site-checks.ts'
-import { requireUpToDate } from './up-to-date.ts'
+import { mergingUpload } from './up-to-date.ts'
 import type { Upload } from './upload.ts'
 import { treeOf } from './versions.ts'
 
@@ -80,12 +80,10 @@ export async function previewLocal (
   state: NameState | undefined,
   { isReadable, isFull }: { readonly isReadable: boolean, readonly isFull: boolean }
 ): Promise<void> {
-  const { name, content, totals, options, base } = upload
+  const { name, content, totals, options } = upload
   const hashed = await hashContent(context, upload)
-  if (state !== undefined && base?.merges === true) {
-    if (options.changeRecipients !== true) return await previewMerge(context, { ...upload, base }, hashed, state)
-    await requireUpToDate(context, { ...upload, base }, state)
-  }
+  const merging = state && await mergingUpload(context, upload, state)
+  if (state !== undefined && merging !== undefined) return await previewMerge(context, merging, hashed, state)
   const { tree: local, folderBlocks } = hashed
   const stored = isReadable ? state && treeOf(context, state.current, folderBlocks) : undefined
   const tree = isFull || stored === undefined ? local : (await keepUnchanged(context, upload, local, stored)).tree

@@ -12,6 +12,7 @@ import type { PublishContext } from '../lookup/requests.ts'
 import { parentOf } from './local/changes.ts'
 import type { MergeUpload } from './merge-folder.ts'
 import { rescues } from './rescue.ts'
+import type { Upload } from './upload.ts'
 import { rootOf } from './versions.ts'
 
 /** Lists the paths that are not below another one of them. */
@@ -25,7 +26,7 @@ const refusal = (problem: string): Error =>
  * Throws unless replacing the name with the folder leaves everyone else's additions, changes and removals in effect.
  * No folder can catch up with heads that have different keys, so their files are rescued instead.
  */
-export async function requireUpToDate (
+async function requireUpToDate (
   context: PublishContext,
   upload: MergeUpload,
   state: NameState
@@ -61,4 +62,20 @@ export async function requireUpToDate (
       `would bring back what someone else has removed or moved. First move this out of the folder: ${listed(removed)}`
     )
   }
+}
+
+/**
+ * Returns the upload if it is to be merged into the name, or undefined if it replaces the name. A folder that merges
+ * replaces the name only to change its recipients, and only if it is up to date.
+ */
+export async function mergingUpload (
+  context: PublishContext,
+  upload: Upload,
+  state: NameState
+): Promise<MergeUpload | undefined> {
+  const { base, options } = upload
+  if (base?.merges !== true) return undefined
+  if (options.changeRecipients !== true) return { ...upload, base }
+  await requireUpToDate(context, { ...upload, base }, state)
+  return undefined
 }

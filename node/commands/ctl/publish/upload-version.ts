@@ -20,7 +20,7 @@ import { mergeFolder } from './merge-folder.ts'
 import { describes, entriesOfVersion, recordVersion } from './publish-base.ts'
 import { rescueFiles, rescues } from './rescue.ts'
 import { skipUnchanged } from './unchanged.ts'
-import { requireUpToDate } from './up-to-date.ts'
+import { mergingUpload } from './up-to-date.ts'
 import type { Upload, UploadResult } from './upload.ts'
 import { rootOf, treeOf } from './versions.ts'
 
@@ -182,10 +182,8 @@ export async function uploadVersion (
   let hashed: HashedContent | undefined
   const hash = async (): Promise<HashedContent> => hashed ??= await hashContent(context, upload)
   for (let [state, attempt] = [given, 1];; attempt++) {
-    if (state !== undefined && base?.merges === true) {
-      if (upload.options.changeRecipients !== true) return await mergeFolder(context, { ...upload, base }, state)
-      await requireUpToDate(context, { ...upload, base }, state)
-    }
+    const merging = state && await mergingUpload(context, upload, state)
+    if (state !== undefined && merging !== undefined) return await mergeFolder(context, merging, state)
     try {
       if (state !== undefined) await rescueFiles(context, upload, state, hash)
       const outcome = state === undefined || isFull || attempt > maxComparisons
