@@ -53,6 +53,14 @@ export const until = async <T>(check: () => Promise<T>): Promise<T> =>
 
 export const addressOf = ({ name }: Pick<Member, 'name'>): string => `mailto:${name}@example.org`
 
+export function sumByAddress (
+  amounts: ReadonlyArray<readonly [address: string, amount: string]>
+): Record<string, bigint> {
+  const sums: Record<string, bigint> = {}
+  for (const [address, amount] of amounts) if (amount !== '0') sums[address] = (sums[address] ?? 0n) + BigInt(amount)
+  return sums
+}
+
 const serverOf = async (daemon: Daemon): Promise<Server> => ({
   name: daemon.name,
   id: await daemon.peerId(),

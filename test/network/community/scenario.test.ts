@@ -10,7 +10,7 @@ import { has, needs } from '../../prerequisites.ts'
 import { randomContent } from '../../runs/repair/acceptance/content.ts'
 import type { PeerJson } from '../daemon.ts'
 import { Internet } from '../internet.ts'
-import { addressOf, Community, factor, type Member, type Server, until } from './community.ts'
+import { addressOf, Community, factor, type Member, type Server, sumByAddress, until } from './community.ts'
 import { startGoOwner } from './go-owner.ts'
 import { documented } from './manual.ts'
 
@@ -55,12 +55,6 @@ async function pay (number: number, { epoch }: EpochJson, verifier: Server): Pro
   await verifier.daemon.run(documented('docs/rewards.md', 'rewards verify'))
   for (const { operator, amountMicro } of statement.lines) expect(csv.includes(operator)).toBe(amountMicro !== '0')
   return statement
-}
-
-function sumByAddress (amounts: ReadonlyArray<readonly [address: string, amount: string]>): Record<string, bigint> {
-  const sums: Record<string, bigint> = {}
-  for (const [address, amount] of amounts) if (amount !== '0') sums[address] = (sums[address] ?? 0n) + BigInt(amount)
-  return sums
 }
 
 describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisites)}`, () => {

@@ -8,7 +8,7 @@ import type { StatementJson } from '../../../src/features/rewards/statements/vie
 import type { EpochJson, OverviewJson } from '../../../src/features/rewards/views.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { editConfig } from '../../processes.ts'
-import { addressOf } from '../community/community.ts'
+import { addressOf, sumByAddress } from '../community/community.ts'
 import { documented } from '../community/manual.ts'
 import { Daemon } from '../daemon.ts'
 import type { Host } from '../host.ts'
@@ -83,9 +83,9 @@ async function pay (payer: Daemon, owners: readonly Daemon[]): Promise<void> {
       agreed.map(async (each) => await payer.get<EpochJson>(`/rewards/epochs/${each.epoch}`))
     )
     const lines = epochs.flatMap((each) => each.lines)
+    const earned = sumByAddress(lines.map(({ operator, amountMicro }) => [operator, amountMicro]))
     for (const address of addresses) {
-      const earned = lines.reduce((sum, line) => sum + (line.operator === address ? Number(line.amountMicro) : 0), 0)
-      expect(earned, JSON.stringify(lines)).toBeGreaterThanOrEqual(minimumPayout)
+      expect(earned[address] ?? 0n, JSON.stringify(lines)).toBeGreaterThanOrEqual(minimumPayout)
     }
     return agreed[0]?.epoch
   })
