@@ -20,8 +20,9 @@ const passed = new PassedSuites(root)
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 async function runTests ({ suite, files = [], flags }: Selected, prefix: string | undefined): Promise<Outcome> {
+  const { lowPriority = false } = suite
   if (suite.runner === 'npm') {
-    const success = await runCommand(['npm', 'run', '--silent', ...suite.script], { prefix, lowPriority: true })
+    const success = await runCommand(['npm', 'run', '--silent', ...suite.script], { prefix, lowPriority })
     return success
       ? { ...empty, passed: 1 }
       : { ...empty, failed: 1, failedNames: [`npm run ${suite.script.join(' ')}`], success }
@@ -31,7 +32,7 @@ async function runTests ({ suite, files = [], flags }: Selected, prefix: string 
   }
   const env = suite.browser === 'chromium' ? { CHROMIUM_PATH: needBrowser({ prefersShell: true }) } : {}
   const run = suite.runner === 'vitest' ? runVitest : runPlaywright
-  const options = { env, prefix, node: suite.usesOldestNode === true ? oldestNode() : undefined }
+  const options = { env, prefix, lowPriority, node: suite.usesOldestNode === true ? oldestNode() : undefined }
   return await withReportFolder(async (folder) =>
     await run(folder, [`--project=${suite.name}`, ...files, ...flags], options)
   )

@@ -24,22 +24,22 @@ export interface RepeatOptions {
 
 /**
  * Runs the tests in rounds while the CPU is busy, and returns the outcomes of all rounds. It stops after a round that
- * fails, because the next one would overwrite its logs. The checks run once beforehand: at their low priority, they
+ * fails, because the next one would overwrite its logs. The suites of low priority run once beforehand, because they
  * would get almost no CPU time beside the load.
  */
 export async function repeat (
   selected: readonly Selected[],
   { rounds, run, print }: RepeatOptions
 ): Promise<readonly Outcome[]> {
-  const { checks = [], tests = [] } = Object.groupBy(
+  const { unloaded = [], repeated = [] } = Object.groupBy(
     selected,
-    ({ suite }) => suite.runner === 'npm' ? 'checks' : 'tests'
+    ({ suite }) => suite.lowPriority === true ? 'unloaded' : 'repeated'
   )
-  const outcomes = [...await run(checks)]
+  const outcomes = [...await run(unloaded)]
   await whileBusy(async () => {
     for (let round = 1; round <= rounds; round++) {
       print(`== round ${round} of ${rounds}: started, with a busy thread on each core`)
-      const own = await run(tests)
+      const own = await run(repeated)
       outcomes.push(...own)
       const isFailed = own.some(hasFailed)
       print(`== round ${round} of ${rounds}: ${isFailed ? 'FAILED' : 'passed'}`)

@@ -148,8 +148,8 @@ function roundsOf ({ repeat, resume }: Values, chosen: readonly Chosen[]): numbe
     throw new Error(`--repeat takes a number of rounds from 1 to 999999, not "${repeat}". For example: --repeat 10`)
   }
   if (resume === true) throw new Error('Use either --repeat or --resume, which would skip the suites that have passed.')
-  if (chosen.every(({ suite }) => suite.runner === 'npm')) {
-    throw new Error('--repeat repeats only test files, and the selected suites have none.')
+  if (chosen.every(({ suite }) => suite.lowPriority === true)) {
+    throw new Error('--repeat does not repeat checks and long simulations, and nothing else is selected.')
   }
   return Number(repeat)
 }

@@ -10,6 +10,8 @@ interface Common {
   readonly tier: typeof tiers[number]
   /** Starts when its stage starts, and does not count toward `atOnce`. */
   readonly inBackground?: boolean
+  /** Uses only the CPU time that the other suites leave. Its tests must not depend on real time. */
+  readonly lowPriority?: boolean
   /** Glob patterns for the files that it reads although its test files do not name them. */
   readonly alsoReads?: readonly string[]
   /** Glob patterns for files and folders. If a changed file matches, `--changed` runs the whole suite. */
@@ -30,7 +32,7 @@ export interface TestSuite extends Common {
   readonly usesOldestNode?: boolean
 }
 
-/** An npm script that counts as one test. It runs at the lowest priority. */
+/** An npm script that counts as one test. */
 interface Check extends Common {
   readonly runner: 'npm'
   readonly script: readonly string[]
@@ -145,12 +147,14 @@ export const longest = [
   'e2e/servers/packs/*',
   'e2e/servers/{behind,disks,heartbeat,repair,store-disk,three-peers}',
   'node/{raft,scans/scans,ipfs/packs/faults,commands/follow,transport/hostile-member}',
-  'chaos/content/{behind,packs,simulation,store-faults}',
+  'node/damage/{verdict,pair-access}',
+  'chaos/content/{behind,name-retention,packs,simulation,store-faults}',
   '{interop/kubo/removals,web/peer-api}',
   'e2e/servers/{access,links,member-list,revocation,sandbox}'
 ]
 
-const check = { runner: 'npm', inBackground: true } as const
+const inIdleTime = { inBackground: true, lowPriority: true } as const
+const check = { ...inIdleTime, runner: 'npm' } as const
 const vitest = { runner: 'vitest' } as const
 const inChromium = { ...vitest, browser: 'chromium', sharesModules: true } as const
 const playwright = { runner: 'playwright', browser: 'chromium' } as const
@@ -231,7 +235,6 @@ const overlapping: readonly Suite[] = [
   },
   { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'] },
   { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
-  { ...vitest, name: 'simulations', tier: 'ci', include: simulations },
   {
     ...inChromium,
     name: 'chromium',
@@ -241,9 +244,10 @@ const overlapping: readonly Suite[] = [
   }
 ]
 
-/** The suites whose servers time out under load, and the package check, which runs at the lowest priority. */
+/** The suites whose servers time out under load. They leave about one core to the suites of low priority. */
 const withShortTimers: readonly Suite[] = [
   { ...ofPackage, name: 'package', tier: 'ci', script: ['check:package'] },
+  { ...vitest, ...inIdleTime, name: 'simulations', tier: 'ci', include: simulations },
   { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'] },
   { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
   { ...vitest, name: 'service', tier: 'ci', include: ['network/service/*'], alsoReads: documents },

@@ -52,10 +52,11 @@ test('CI starts with its cheap suites, beside only those that mostly wait', () =
     .toEqual(['types', 'lint', 'api', 'declarations', 'project', 'oldest-node', 'mocks', 'content', 'unit'])
 })
 
-test.for(['one-year', 'damage', 'many-members'])('only checks of the lowest priority run beside %s', (name) => {
+test.for(['one-year', 'damage', 'many-members'])('only suites of the lowest priority run beside %s', (name) => {
   const stage = stages.find((each) => each.suites.some((suite) => suite.name === name))
   expect(stage?.atOnce).toBe(1)
-  expect(stage?.suites.filter(({ inBackground, runner }) => inBackground === true && runner !== 'npm')).toEqual([])
+  expect(stage?.suites.filter(({ inBackground, lowPriority }) => inBackground === true && lowPriority !== true))
+    .toEqual([])
 })
 
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
@@ -83,7 +84,7 @@ test('--repeat takes any selection that has test files, but not --resume', () =>
   expect(select([]).rounds).toBeUndefined()
   expect(select(['--repeat', '5', 'tab-and-tab'])).toMatchObject({ ...select(['tab-and-tab']), rounds: 5 })
   expect(select(['--suite=lint,unit', '--repeat=1']).rounds).toBe(1)
-  expect(() => select(['--repeat=2', '--suite=lint'])).toThrow('repeats only test files')
+  expect(() => select(['--repeat=2', '--suite=lint'])).toThrow('does not repeat checks and long simulations')
   expect(() => select(['--repeat=2', '--resume'])).toThrow('either --repeat or --resume')
 })
 
