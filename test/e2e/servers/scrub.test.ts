@@ -79,6 +79,8 @@ it.runIf(has('kubo'))(`the scrub repairs the embedded store, and reports damage 
   await expect.poll(() => statuses(withKubo), eventually).toEqual(all('pin_error'))
 
   await Promise.all(paths.map(flipBit))
+  // The recovery at the start may still be reading the corrupt blocks, and `recover` skips a pin that is in progress.
+  await expect.poll(async () => String(await statuses(withKubo)), eventually).not.toMatch(/pinning|queued/)
   await request(withKubo, '/pins/recover?local=true', { method: 'POST' })
   await expect.poll(() => statuses(withKubo), eventually).toEqual(all('pinned'))
 })

@@ -14,7 +14,7 @@ export class SavedCids {
   readonly #cids = new Map<string, CID>()
   /** The keys whose latest change is not stored yet. */
   readonly #unsaved = new Set<string>()
-  #saving = Promise.resolve()
+  #saving = Promise.resolve(true)
 
   /** Each key must start with a slash. Its store key is `prefix` followed by the key, and the value is a binary CID. */
   constructor (components: SavedCidsComponents, prefix: string) {
@@ -50,24 +50,33 @@ export class SavedCids {
     if (this.#unsaved.add(key).size === 1) void this.save()
   }
 
-  /** Stores the changes. Never rejects: after a failure, it returns false, and the next call tries again. */
+  /**
+   * Stores the changes, including those that are made meanwhile. Never rejects: after a failure, it returns false, and
+   * the next call tries again.
+   */
   async save (): Promise<boolean> {
+    do {
+      if (!await (this.#saving = this.#saving.then(async () => await this.#write()))) return false
+    } while (this.#unsaved.size > 0)
+    return true
+  }
+
+  async #write (): Promise<boolean> {
     const { store, log } = this.#components
-    await (this.#saving = this.#saving.then(async () => {
-      const keys = [...this.#unsaved]
-      if (keys.length === 0) return
-      this.#unsaved.clear()
-      const operations = keys.map((own): StoreOperation => {
-        const [key, value] = [this.#prefix + own, this.#cids.get(own)?.bytes]
-        return value === undefined ? { type: 'del', key } : { type: 'put', key, value }
-      })
-      try {
-        await store.batch(operations, { sync: true })
-      } catch (error) {
-        for (const key of keys) this.#unsaved.add(key)
-        log.warn('failed to store the records of damage: %s', errorText(error))
-      }
-    }))
-    return this.#unsaved.size === 0
+    const keys = [...this.#unsaved]
+    if (keys.length === 0) return true
+    this.#unsaved.clear()
+    const operations = keys.map((own): StoreOperation => {
+      const [key, value] = [this.#prefix + own, this.#cids.get(own)?.bytes]
+      return value === undefined ? { type: 'del', key } : { type: 'put', key, value }
+    })
+    try {
+      await store.batch(operations, { sync: true })
+      return true
+    } catch (error) {
+      for (const key of keys) this.#unsaved.add(key)
+      log.warn('failed to store the records of damage: %s', errorText(error))
+      return false
+    }
   }
 }
