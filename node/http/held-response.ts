@@ -16,6 +16,12 @@ import type { Upload } from './upload.ts'
 const failureWait = 1000
 
 /**
+ * How long a proxy gets to finish sending a request body, in ms. After the last byte, a proxy written in Go, such as
+ * Caddy, reads the body once more. If it has forwarded the response by then, that read fails and cuts the response off.
+ */
+const proxyWait = 25
+
+/**
  * Reads a response body into a buffer without waiting for the consumer. After `release` is called, it reads only as
  * fast as the consumer does.
  */
@@ -91,16 +97,21 @@ class ReadAhead {
   }
 }
 
-/**
- * Resolves with the response once it is safe to start sending it. Output produced in the meantime is buffered in
- * memory, and in a temporary file beyond a few MB.
- */
+/** Resolves with the response once it is safe to start sending it. */
 export async function whenUploaded (response: ApiResponse, upload: Upload | null): Promise<ApiResponse> {
+  if (upload === null) return response
+  const held = await holdDuring(upload, response)
+  if (upload.isForwarded && upload.isStarted && !upload.isReceiving) await sleep(proxyWait)
+  return held
+}
+
+/** Holds a streamed response back. Its output is buffered in memory, and in a temporary file beyond a few MB. */
+async function holdDuring (upload: Upload, response: ApiResponse): Promise<ApiResponse> {
   const { body } = response
   const { isEarly, errorResponse } = response instanceof UploadResponse
     ? response
     : { isEarly: false, errorResponse: undefined }
-  if (upload === null || !isStream(body)) return response
+  if (!isStream(body)) return response
   // Wait one event loop turn, so that a small upload that arrived together with its headers counts as complete.
   if (upload.isReceiving) await turn()
   const isAwaited = errorResponse !== undefined && upload.isForwarded
