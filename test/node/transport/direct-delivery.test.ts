@@ -59,5 +59,6 @@ it('a peer knows whether it is in the mesh of a topic', async () => {
   for (const { transport } of cluster.members) transport.pubsub.subscribe(topic, () => {})
   expect(isInMesh()).toBe(false)
   await cluster.connect(one, other)
-  await expect.poll(isInMesh).toBe(true)
+  await one.gossip.heartbeat()
+  expect(isInMesh()).toBe(true)
 })

@@ -26,6 +26,7 @@ const heartbeatInterval = 10_000
 const barrier = 'barrier'
 
 interface Gossip {
+  readonly status: { readonly heartbeatTimeout: ReturnType<typeof setTimeout> }
   readonly streamsOutbound: Map<string, { readonly rawStream: { abort: (reason: Error) => void } }>
   handleReceivedRpc: (from: PeerId, rpc: RPC) => Promise<void>
   sendRpc: (to: string, rpc: RPC) => boolean
@@ -97,7 +98,10 @@ export class MetricsCluster {
       vi.useRealTimers()
     })
     await transport.start()
+    // Gossipsub would run its first heartbeat after 100 ms of real time, whatever the interval is.
+    clearTimeout(gossip.status.heartbeatTimeout)
     await monitor.start()
+    await gossip.heartbeat()
     this.members.push(member)
     return member
   }
