@@ -17,7 +17,7 @@ it.for(
   for (const chunk of ['{}', null]) incoming.push(chunk)
   const upload = new Upload(incoming, undefined)
   await toArray(upload)
-  const response = whenUploaded(new ApiResponse({ body: 'done' }), upload)
+  const response = whenUploaded(new ApiResponse({ status: 200, body: 'done' }), upload)
   expect(await Promise.race([response.then(() => 'response'), sleep(0, 'timer')])).toBe(first)
   expect((await response).body).toBe('done')
 })
