@@ -2,6 +2,5 @@
 allowBuilds:
   classic-level: true
   esbuild: true
-  node: true
 overrides:
   react-native-webrtc: npm:empty-npm-package@1.0.0

@@ -3,6 +3,11 @@
  *
  * @module pinswarm/node
  */
+import { nodeVersionError } from './system/node-version.mjs'
+
+const versionError = nodeVersionError()
+if (versionError !== undefined) throw new Error(versionError)
+
 export { createNodePeer } from './peer.ts'
 export type { NodeAddOptions, NodePeer, NodePeerOptions } from './node-peer.ts'
 export { RevokedError } from '../src/api/peer/peer-api.ts'

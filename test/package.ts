@@ -23,7 +23,7 @@ import { formatMessage } from 'publint/utils'
 import { needBrowser } from './browser.ts'
 import { buildHeliaApp, checkHeliaModules, runHeliaApp } from './helia-app.ts'
 import { joinLinkOf } from './join-link.ts'
-import { oldestNode } from './oldest-node.ts'
+import { nodeProgram, oldestVersion } from './node-builds.ts'
 import { checkContents } from './package-contents.ts'
 import { checkDeclarations } from './package-declarations.ts'
 import {
@@ -137,7 +137,7 @@ async function checkTarball (): Promise<void> {
   if (loose.length > 0) {
     throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
   }
-  const oldest = oldestNode()
+  const oldest = await nodeProgram(oldestVersion)
   for (const node of [process.execPath, oldest]) checkInstallation(consumer, node)
   await checkContents(consumer)
   await checkDeclarations(consumer)

@@ -2,7 +2,7 @@
 import { forEachConcurrently } from '../src/base/async/concurrently.ts'
 import { needBrowser } from './browser.ts'
 import { ensureBuilt } from './built.ts'
-import { oldestNode } from './oldest-node.ts'
+import { nodeProgram, oldestVersion } from './node-builds.ts'
 import { has, needs, required } from './prerequisites.ts'
 import { runCommand, withReportFolder } from './runner/command.ts'
 import { usesBuild } from './runner/inputs.ts'
@@ -32,7 +32,8 @@ async function runTests ({ suite, files = [], flags }: Selected, prefix: string 
   }
   const env = suite.browser === 'chromium' ? { CHROMIUM_PATH: needBrowser({ prefersShell: true }) } : {}
   const run = suite.runner === 'vitest' ? runVitest : runPlaywright
-  const options = { env, prefix, lowPriority, node: suite.usesOldestNode === true ? oldestNode() : undefined }
+  const node = suite.usesOldestNode === true ? await nodeProgram(oldestVersion) : undefined
+  const options = { env, prefix, lowPriority, node }
   return await withReportFolder(async (folder) =>
     await run(folder, [`--project=${suite.name}`, ...files, ...flags], options)
   )

@@ -1,6 +1,6 @@
 /** Loads the code of a program: its bundle in the built package, or its sources in a clone. */
 import { readFileSync } from 'node:fs'
-// A named import of `flushCompileCache` would fail on old versions of Node.js, before `checkNode` can run.
+// A named import of `flushCompileCache` would fail on old versions of Node.js, before they are rejected.
 import module from 'node:module'
 import { dirname, join } from 'node:path'
 import { packageFolder } from '../package-folder.ts'

@@ -2,9 +2,9 @@
 /** Entry point of the cluster's command-line client. See ../commands/ctl. */
 import { loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
-import { checkNode } from './node-version.ts'
+import { prepareProcess } from './prepare-process.ts'
 
-checkNode()
+prepareProcess()
 enableCompileCache()
 const { runCtl, finish, processStreams } = await loadBundle('client')
 finish(await runCtl(process.argv.slice(2), processStreams))

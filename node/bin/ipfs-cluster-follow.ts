@@ -3,9 +3,9 @@
 import { asksForHelp, loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
-import { checkNode } from './node-version.ts'
+import { prepareProcess } from './prepare-process.ts'
 
-checkNode()
+prepareProcess()
 const isDaemon = process.argv.includes('run') && !asksForHelp(process.argv.slice(2))
 if (isDaemon) leanHeap()
 enableCompileCache()

@@ -8,9 +8,9 @@ import { pathToFileURL } from 'node:url'
 import { asksForHelp, loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
-import { checkNode } from './node-version.ts'
+import { prepareProcess } from './prepare-process.ts'
 
-checkNode()
+prepareProcess()
 const [node = process.execPath, , ...args] = process.argv
 /**
  * The index in `args` of the subprogram name (such as `ctl`) or the command name. Only the option `-c` (`--config`) may

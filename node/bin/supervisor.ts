@@ -4,12 +4,13 @@
  * the service. Existing registrations rely on this file's path and argument.
  */
 import { extname, join } from 'node:path'
-import { errorText, systemClock } from '../../src/base/component.ts'
-import { fallbackNode, serviceAt } from '../autostart/registration.ts'
-import { logEvent, supervise } from '../autostart/supervisor.ts'
-import { checkNode } from './node-version.ts'
+import { prepareProcess } from './prepare-process.ts'
 
-checkNode()
+prepareProcess()
+// Static imports would be parsed before the version of Node.js is checked.
+const { errorText, systemClock } = await import('../../src/base/component.ts')
+const { fallbackNode, serviceAt } = await import('../autostart/registration.ts')
+const { logEvent, supervise } = await import('../autostart/supervisor.ts')
 const service = serviceAt(process.argv[2] ?? '')
 const script = join(import.meta.dirname, `ipfs-cluster-service${extname(import.meta.filename)}`)
 const stop = new AbortController()

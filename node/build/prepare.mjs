@@ -1,16 +1,15 @@
 /**
  * Implements npm's `prepare` and `prepack` scripts, which build dist/ when the project is installed from git, packed,
- * or imported from a clone. Written in JavaScript, because an old Node.js may run it before the project's own version
- * is installed.
+ * or imported from a clone. Written in JavaScript, so that an old Node.js reaches the version check.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
+import { checkNode } from '../system/node-version.mjs'
+
+checkNode()
 
 /** Runs a command and returns its exit code. Output goes to stderr, because stdout is reserved for npm. */
 const run = (command, args, options) => spawnSync(command, args, { stdio: ['ignore', 2, 2], ...options }).status ?? 1
-
-/** Path of the project's own Node.js, which not every package manager adds to the PATH. */
-const node = ['node_modules/node/bin/node.exe', 'node_modules/node/bin/node'].find(existsSync) ?? process.execPath
 
 const hasTools = () => existsSync('node_modules/esbuild') && existsSync('node_modules/typescript')
 
@@ -27,7 +26,7 @@ function isInstallation () {
   return global === 'true' || location === 'global' || realpathSync(project ?? '.') !== realpathSync('.')
 }
 
-if (hasTools()) process.exitCode = run(node, ['node/build/build.ts', '--if-changed'])
+if (hasTools()) process.exitCode = run(process.execPath, ['node/build/build.ts', '--if-changed'])
 // For `npm pack` in a fresh clone, install the build tools. `npm ci` runs this script again, and that run builds dist/.
 else if (process.env.npm_lifecycle_event === 'prepack') {
   process.stderr.write('Installing the build tools. This takes a minute or two…\n')

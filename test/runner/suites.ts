@@ -75,7 +75,7 @@ const withProcesses = [
   'node/{features/repair/drain,features/sharing/first-sync,features/sharing/sharing,readiness,stop}',
   'node/features/sharing/verified-fetch',
   'node/apis/nftstorage-client',
-  'node/commands/{completion,follow,golden,old-node,pinswarm,remedies,streams,usage}',
+  'node/commands/{completion,exit-deadlock,follow,golden,old-node,pinswarm,remedies,streams,usage}',
   'node/commands/ctl/{editing,format/progress,health/health-replication,hosts,keygen,lists,publish/*}',
   'node/commands/ctl/upload/{add,add-options,encryption}',
   'node/commands/service/{daemon,join,tokens}',
@@ -158,7 +158,7 @@ const check = { ...inIdleTime, runner: 'npm' } as const
 const vitest = { runner: 'vitest' } as const
 const inChromium = { ...vitest, browser: 'chromium', sharesModules: true } as const
 const playwright = { runner: 'playwright', browser: 'chromium' } as const
-const code = ['**/*.{ts,tsx,mjs}']
+const code = ['**/*.{ts,tsx,mts,mjs}']
 /** Any module of the product can contribute a type to the published declarations. */
 const declared = ['{src,node,web}/**/*.ts']
 const sharedWithGo = ['src/{api/json,base/encoding/{go,msgpack},model/pin,network/{monitor,rpc,transport},pinset}']

@@ -12,7 +12,7 @@ import { chromiumOptions } from '../launch-options.ts'
 import type { PeerProcess } from '../processes.ts'
 import { addContent, createServers, generateFiles, startServers, until } from './cluster.ts'
 
-const usage = `Usage: npx node test/screenshots/run.ts [OPTIONS] [FOLDER]
+const usage = `Usage: node test/screenshots/run.ts [OPTIONS] [FOLDER]
 
 Starts three servers and a tab, adds generated files and each entry of FOLDER, and writes STATE-VIEW-WIDTH-SCHEME.png for every
 combination. Exits with 1 if a page has an accessibility finding or logs an error. Lists are separated by commas.

@@ -1,9 +1,10 @@
 /** Runs the Arm64 builds of Node.js and of the addons, as on a Raspberry Pi, in QEMU's user mode. */
 import { join } from 'node:path'
 import { describe } from 'vitest'
+import { nodeBuild } from '../node-builds.ts'
 import { armLibraries, has, needs } from '../prerequisites.ts'
 import { homeNetwork, linux, type Setup } from './home-network.ts'
-import { installPackage, nodeBuild } from './installation.ts'
+import { installPackage } from './installation.ts'
 import { readmeFlow } from './readme-flow.ts'
 
 const arm: Setup = async (host, folder, tarball) => {

@@ -19,11 +19,12 @@ import {
   serviceOf
 } from '../../autostart/registration.ts'
 import { scheduledTask } from '../../autostart/scheduled-task.ts'
-import { type ServiceManager, toolRunner } from '../../autostart/service-manager.ts'
+import { outputOf, type ServiceManager, toolRunner } from '../../autostart/service-manager.ts'
 import type { StorageState } from '../../autostart/storage-report.ts'
 import { systemdUnit } from '../../autostart/systemd-unit.ts'
 import { inspectFolder, type Loaded, loadFolder } from '../../folder/folder.ts'
 import { needsSetup } from '../../folder/setup.ts'
+import { isSupportedNode, requiredNode } from '../../system/node-version.mjs'
 import { wrap } from '../cli/wrap.ts'
 import { followerWarning } from '../follower-folder.ts'
 import { CommandError, doing, type ServiceContext } from './context.ts'
@@ -210,17 +211,28 @@ function stateText (state: SupervisorState | undefined): string {
   }
 }
 
+/** Lists the faults of the Node.js that the service starts, which is the first registered one that still exists. */
+async function nodeFaultsOf ({ nodes }: Registration, { environment }: Context): Promise<string[]> {
+  const node = nodes.find((path) => existsSync(path))
+  if (node === undefined) return [`Node.js has moved: ${nodes[0] ?? ''} is missing.`]
+  const found = /^v(\S+)/.exec(await outputOf(toolRunner(environment)(node, '--version')))?.[1]
+  if (found === undefined) return [`The service uses ${node}, which fails to start.`]
+  return isSupportedNode(found)
+    ? []
+    : [`The service uses Node.js ${found} (${node}), but pinswarm needs Node.js ${requiredNode} or later.`]
+}
+
 /** Lists the faults that `autostart on` repairs. */
 function faultsOf (
-  { script, nodes }: Registration,
+  { script }: Registration,
   state: SupervisorState | undefined,
-  isEnabled: boolean
+  isEnabled: boolean,
+  nodeFaults: readonly string[]
 ): string[] {
-  const [node = ''] = nodes
   return [
     ...isEnabled ? [] : ['The system does not report the service as enabled.'],
     ...existsSync(script) ? [] : [`pinswarm has moved: ${script} is missing.`],
-    ...nodes.some((path) => existsSync(path)) ? [] : [`Node.js has moved: ${node} is missing.`],
+    ...nodeFaults,
     ...state === undefined ? ['The server is not running.'] : [],
     ...state?.phase === 'running' && state.version !== version
       ? [`The server runs version ${state.version}, but this command is version ${version}.`]
@@ -239,12 +251,13 @@ export async function showStatus (context: Context, manager = systemManager(cont
     print(context, [`Autostart is off for ${folder.path}.`, `To turn it on, run: ${on}`, ...others])
     return 1
   }
-  const [state, isEnabled, startsAtBoot] = await Promise.all([
+  const [state, isEnabled, startsAtBoot, nodeFaults] = await Promise.all([
     queryState(service),
     manager.isEnabled(service),
-    manager.startsAtBoot(service)
+    manager.startsAtBoot(service),
+    nodeFaultsOf(registration, context)
   ])
-  const faults = faultsOf(registration, state, isEnabled)
+  const faults = faultsOf(registration, state, isEnabled, nodeFaults)
   const storage = (state?.phase === 'running' ? state.storage : undefined) ?? 'working'
   print(context, [
     `Autostart is on${faults.length === 0 && storage !== 'failed' ? '' : ', but needs attention'}.`,

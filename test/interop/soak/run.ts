@@ -1,5 +1,5 @@
 /**
- * Usage: npx node test/interop/soak/run.ts [--minutes 30] [--rate 80] [--go-datastore pebble] [--json FILE]
+ * Usage: node test/interop/soak/run.ts [--minutes 30] [--rate 80] [--go-datastore pebble] [--json FILE]
  *
  * Runs two Go and two pinswarm peers under load. Every minute, it kills and restarts one peer of each implementation.
  * Exits with 0 if all four pinsets end up equal and contain every acknowledged write. If a Go peer loses writes that it

@@ -242,6 +242,19 @@ it.each([
   expect((await run(turnOn)).code).toBe(0)
 })
 
+it.each([
+  ['echo v24.21.0', /The service uses Node.js 24.21.0 \(.*old-node\), but pinswarm needs Node.js 26/],
+  ['exit 127', /The service uses .*old-node, which fails to start/]
+])('reports a registered Node.js that runs `%s`, and replaces it although it still exists', async (script, fault) => {
+  const old = join(home, 'old-node')
+  await writeFile(old, `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+  await run(turnOn)
+  const registration = await readRegistration(await service()) ?? expect.unreachable()
+  await saveRegistration(await service(), { ...registration, nodes: ['/gone/node', old, process.execPath] })
+  expect(await run(showStatus)).toEqual({ code: 1, stdout: expect.stringMatching(fault) as string })
+  expect((await run(turnOn)).code).toBe(0)
+})
+
 it('reports a service that was disabled with the tools of the system', async () => {
   await run(turnOn)
   enabled.clear()
@@ -293,7 +306,8 @@ it.each([
   }, 'has not started within a minute']
 ])('restores the earlier registration if the system %s', async (_, options, cause) => {
   await run(turnOn)
-  const earlier = { folder, script: import.meta.filename, nodes: ['/bin/sh'] }
+  await symlink(process.execPath, join(home, 'node'))
+  const earlier = { folder, script: import.meta.filename, nodes: [join(home, 'node')] }
   await saveRegistration(await service(), earlier)
   const restore = vi.fn(manager.restore)
   await expect(run(turnOn, { ...options, system: { ...options.system, restore } }))

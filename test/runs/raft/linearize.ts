@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util'
 import { checkHistory } from './history.ts'
 import { RaftProcesses } from './processes.ts'
 
-const usage = `npx node test/runs/raft/linearize.ts [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
+const usage = `node test/runs/raft/linearize.ts [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
 
 Twelve clients pin, unpin and read on all peers of a Raft cluster while peers are killed, paused and partitioned.
 The history of each CID is then checked for linearizability. With --local-reads, reads are not confirmed with the leader, and the check must fail.`

@@ -4,7 +4,7 @@ import { errorText } from '../../../src/base/component.ts'
 import { findBug, plantedBugs } from './simulator/planted.ts'
 import { runSeed, seedTime, type Tally } from './simulator/scenario.ts'
 
-const usage = `npx node test/runs/raft/simulate.ts [--seeds N] [--from SEED] [--planted]
+const usage = `node test/runs/raft/simulate.ts [--seeds N] [--from SEED] [--planted]
 
 Runs the Raft core on five simulated machines with a faulty network, disks and clocks, for one simulated minute per seed.
 The safety properties are checked after every step. The same seed gives the same run.
@@ -26,7 +26,7 @@ function simulate (from: number, seeds: number): boolean {
     } catch (error) {
       failed++
       print(
-        `seed ${seed}: ${errorText(error)}; to reproduce: npx node test/runs/raft/simulate.ts --from ${seed} --seeds 1`
+        `seed ${seed}: ${errorText(error)}; to reproduce: node test/runs/raft/simulate.ts --from ${seed} --seeds 1`
       )
     }
     if ((seed - from + 1) % 1000 === 0) print(`seeds ${from} to ${seed}: ${failed} failed`)

@@ -9,7 +9,7 @@ it(
       try {
         return runSeed(index + 1)
       } catch (cause) {
-        throw new Error(`npx node test/runs/raft/simulate.ts --from ${index + 1} --seeds 1`, { cause })
+        throw new Error(`node test/runs/raft/simulate.ts --from ${index + 1} --seeds 1`, { cause })
       }
     })
     // Check that each kind of event occurred, because a simulation in which nothing happens would also pass the safety

@@ -5,8 +5,7 @@ import { describeArchive, runArchive } from './simulator/archive-scenario.ts'
 import { describeNights, runNights } from './simulator/nights-scenario.ts'
 import { runSeed } from './simulator/scenario.ts'
 
-const usage =
-  `npx node test/runs/repair/simulate.ts [--seeds N] [--from SEED] [--trace] [--archive PEERS | --sleep PEERS]
+const usage = `node test/runs/repair/simulate.ts [--seeds N] [--from SEED] [--trace] [--archive PEERS | --sleep PEERS]
 
 Runs the reconciler in simulated clusters with random faults and user changes, and checks its invariants.
 The same seed gives the same run.
@@ -40,9 +39,7 @@ async function simulate (from: number, seeds: number, trace: boolean): Promise<b
     } catch (error) {
       failed++
       print(
-        `seed ${seed}: ${
-          errorText(error)
-        }; replay: npx node test/runs/repair/simulate.ts --from ${seed} --seeds 1 --trace`
+        `seed ${seed}: ${errorText(error)}; replay: node test/runs/repair/simulate.ts --from ${seed} --seeds 1 --trace`
       )
     }
     if ((seed - from + 1) % 1000 === 0) print(`seeds ${from} to ${seed}: ${failed} failed`)

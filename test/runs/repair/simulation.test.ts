@@ -42,7 +42,7 @@ it('the reconciler keeps its invariants in 300 simulated runs', { timeout: 300_0
   const seedsWith = new Map<string, number>()
   for (let seed = 1; seed <= 300; seed++) {
     const tally = await runSeed(seed).catch((cause: unknown) => {
-      throw new Error(`npx node test/runs/repair/simulate.ts --from ${seed} --seeds 1 --trace`, { cause })
+      throw new Error(`node test/runs/repair/simulate.ts --from ${seed} --seeds 1 --trace`, { cause })
     })
     for (const name of Object.keys(tally)) seedsWith.set(name, (seedsWith.get(name) ?? 0) + 1)
   }

@@ -7,7 +7,7 @@ import { randomContent } from './content.ts'
 import { factor, Observer, pinsetOf } from './observer.ts'
 import { addContent, discovered, phases, type Run, verify } from './phases.ts'
 
-const usage = `npx node test/runs/repair/acceptance/run.ts [options]
+const usage = `node test/runs/repair/acceptance/run.ts [options]
 
 Runs real daemons with pins at factor 3, while peers die, reboot, lose blocks, join and are drained. Counts the
 replicas by hashing the block files. Needs kubo on PATH and, for Go peers, GO_CLUSTER_BIN.

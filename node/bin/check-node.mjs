@@ -1,0 +1,4 @@
+/** Stops an npm script on an unsupported Node.js, before that tries to run TypeScript. */
+import { checkNode } from '../system/node-version.mjs'
+
+checkNode()

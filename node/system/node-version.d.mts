@@ -1,0 +1,8 @@
+/** The oldest supported version of Node.js, as `MAJOR.MINOR`. */
+export declare const requiredNode: string
+/** Returns true if pinswarm runs on this version of Node.js, such as `26.15.1`. */
+export declare function isSupportedNode (version: string): boolean
+/** Returns the cause and the remedy if the running Node.js is too old. */
+export declare function nodeVersionError (): string | undefined
+/** Prints an error and exits if the running Node.js is too old. Call this before loading any other code. */
+export declare function checkNode (): void
