@@ -74,6 +74,8 @@ export default {
     'typescript/consistent-type-imports': 'error',
     'typescript/await-thenable': 'error',
     'typescript/restrict-template-expressions': 'off',
+    // `void` also discards the result of an `await` or an assignment, which this rule rejects.
+    'typescript/no-meaningless-void-operator': 'off',
     'import/no-cycle': ['error', { ignoreTypes: false }],
     'import/no-default-export': 'error',
     'unicorn/no-empty-file': 'error',

@@ -117,10 +117,9 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
   })
 
   it('reports a peer behind NAT as unreachable, and one with a forwarded port as reachable', async () => {
-    const [home, office] = await Promise.all([
-      startPeer(await (await internet.lan('home-router')).host('home')),
-      startPeer(await (await internet.lan('office-router')).host('office', '4011'))
-    ])
+    const homeHost = await (await internet.lan('home-router')).host('home')
+    const officeHost = await (await internet.lan('office-router')).host('office', '4011')
+    const [home, office] = await Promise.all([startPeer(homeHost), startPeer(officeHost)])
     await share(home, (await addFile(home)).cid)
     await announced(home, { reachability: 'unreachable', roots: 1, announced: 0 })
     const text = await status(home)

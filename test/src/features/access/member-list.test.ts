@@ -36,7 +36,8 @@ async function exchange (one: MemberList, other: MemberList): Promise<void> {
   await Promise.all([near.start(), far.start()])
   const served = Promise.withResolvers<string>()
   await far.handle(membersProtocol, (stream) => served.resolve(exchangeLists(other, stream, {})))
-  await Promise.all([served.promise, exchangeLists(one, await near.openStream(far.peerId, membersProtocol), {})])
+  const stream = await near.openStream(far.peerId, membersProtocol)
+  await Promise.all([served.promise, exchangeLists(one, stream, {})])
 }
 
 const pool = await Promise.all(

@@ -60,7 +60,8 @@ it('does not count the blocks of the pin itself as space for it', async () => {
 
 it('completes one of two concurrent pins that fit only alone', async () => {
   const store = await TestStore.open(200_000)
-  const results = await Promise.allSettled([store.fetch(large), store.fetch(await file('other', 150))])
+  const other = await file('other', 150)
+  const results = await Promise.allSettled([store.fetch(large), store.fetch(other)])
   expect(results.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
   expect(store.fetchedBytes).toBeLessThan(1.2 * large.size)
 })

@@ -130,8 +130,10 @@ describe('state import', () => {
     )
   }
 
-  const outcomeOf = async (member: MemoryMember): Promise<string | undefined> =>
-    (await Promise.race([(await member.start()).peer.ready(), member.consensus.ended]))?.message
+  const outcomeOf = async (member: MemoryMember): Promise<string | undefined> => {
+    const { peer } = await member.start()
+    return (await Promise.race([peer.ready(), member.consensus.ended]))?.message
+  }
 
   it('a voter stops if it imported a state that the other voters did not import', async () => {
     const members = await new MemoryCluster().found(3)
