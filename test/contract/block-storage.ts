@@ -1,5 +1,5 @@
 /** Contract tests for every BlockStorage implementation. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { BlockStorage } from '../../src/content/ipfs/embedded/block-storage.ts'
@@ -126,7 +126,7 @@ export function blockStorageContract (name: string, create: (storageMax?: bigint
       const blocks = await Promise.all(Array.from({ length: 12 }, (_, number) => numberedBlock(number, 50 * number)))
       const step = fc.record({ put: fc.boolean(), number: fc.nat(11) })
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
           const model = new Map<string, Block>()
           for await (const cid of storage.all()) await storage.delete(cid)
           const used = (): number => [...model.values()].reduce((sum, { bytes }) => sum + bytes.length, 0)

@@ -1,6 +1,6 @@
 /** Generates valid and malformed requests from `/openapi.json` for property tests. */
 import type { Arbitrary } from 'fast-check'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { statusLineType } from '../../src/api/http/stream.ts'
 import { alpha, beta } from '../src/api/memory-cluster.ts'
 import type { DescribedOperation, DescribedParameter, OpenApi } from './response-validator.ts'

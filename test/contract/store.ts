@@ -1,5 +1,5 @@
 /** Contract tests for every Store implementation. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { Store, StoreOperation, StoreRange } from '../../src/base/store/store.ts'
 import { prefixRange } from '../../src/base/store/store.ts'
@@ -163,7 +163,7 @@ export function storeContract (name: string, create: () => Promise<Store>): void
         { maxLength: 30 }
       )
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(operations, { maxLength: 3 }),
           keys,
           keys,

@@ -1,5 +1,5 @@
 /** Tests the key-value store on a real IndexedDB. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { StoreError } from '../../src/base/store/errors.ts'
@@ -37,7 +37,7 @@ it('yields each unchanged key once and in order, even if the store is written to
     size: fc.constantFrom(1, 1, 1, 70_000)
   })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.boolean(),
       fc.array(fc.array(change, { maxLength: 20 }), { minLength: 3, maxLength: 3 }),
       async (reverse, writes) => {

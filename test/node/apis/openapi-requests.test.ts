@@ -2,7 +2,7 @@
  * Generates requests from the OpenAPI document, as the tests in test/src/api do, and sends them to a real daemon with
  * an embedded store.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { unescape } from 'node:querystring'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { dnsName } from '../../../node/ipfs/ipns/dnslink.ts'
@@ -69,7 +69,7 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
   const validator = new ResponseValidator(description)
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
-      fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
+      fc.property(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
         fc.pre(!hasDomainName(request.path))
         const response = await sendRequest(target, false, { ...request, path: withShortSearch(request.path) })
         expect(validator.violation(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()

@@ -1,5 +1,5 @@
 /** Tests the files of a service: its log and its registration. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { mkdir, mkdtemp, readFile, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -43,7 +43,7 @@ it('registers the running Node.js first, and then those on the PATH', async () =
   expect(nodes).toEqual([process.execPath, join(home, 'node')])
 })
 
-it('reads each registration that it writes, and no malformed one', () => {
+it('reads each registration that it writes, and no malformed one', async () => {
   const valid = { folder: fc.string(), script: fc.string(), nodes: fc.array(fc.string()) }
   const malformed = fc.tuple(
     fc.record(valid),
@@ -51,7 +51,7 @@ it('reads each registration that it writes, and no malformed one', () => {
     fc.constantFrom(null, 1, [1])
   )
     .map(([registration, key, value]) => JSON.stringify({ ...registration, [key]: value }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record(valid), fc.oneof(malformed, fc.string(), fc.json()), (registration, text) => {
       expect(parseRegistration(JSON.stringify(registration))).toEqual(registration)
       expect(parseRegistration(text)).toBeUndefined()

@@ -1,5 +1,5 @@
 /** Tests that suggested commands fit the user's shell. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { installedName } from '../../../node/commands/invocation.ts'
@@ -34,9 +34,9 @@ it('finds pinswarm.cmd on the Path of Windows, and suggests that name in PowerSh
   expect(name('', 'posix')).toBe("node 'C:\\my app\\dist\\bin\\pinswarm.js'")
 })
 
-it('sh reads any quoted name as one argument', () => {
+it('sh reads any quoted name as one argument', async () => {
   const unit = fc.constantFrom(...'ab \n%!&|<>(){}"\'$`\\@,;=~*#'.split(''))
-  const names = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 500 })
+  const names = await fc.sample(fc.string({ unit }), { seed: 1, numRuns: 500 })
   const words = names.flatMap((name) => [shellWord(name, 'posix'), portableWord(name) ?? shellWord(name, 'posix')])
   const printed = execFileSync('sh', ['-c', `printf '%s\\0' ${words.join(' ')}`], { encoding: 'utf8' })
   expect(printed.split('\0').slice(0, -1)).toEqual(names.flatMap((name) => [name, name]))

@@ -1,5 +1,5 @@
 /** Tests the merge rules and the size of the example. test/e2e/examples/shared-notes.spec.ts runs it in browsers. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { merge, type Note, parseNotes, revise } from '../../../examples/shared-n
 const saved = (note: Note | undefined, text: string): Note => ({ ...revise(note, { text }), state: undefined })
 const textsOf = (notes: readonly Note[]): string[] => notes.map(({ text }) => text).sort()
 
-test('every edit survives, in any order of edits, syncs and lost responses', () => {
+test('every edit survives, in any order of edits, syncs and lost responses', async () => {
   const action = fc.constantFrom('edit', 'edit', 'edit', 'receive', 'send', 'send and lose the response')
   const steps = fc.array(fc.tuple(fc.nat(2), action, fc.nat(3)), { maxLength: 200, size: 'max' })
   const property = fc.property(steps, (steps) => {
@@ -30,7 +30,7 @@ test('every edit survives, in any order of edits, syncs and lost responses', () 
     const kept = new Set(parseNotes(published).flatMap(({ text }) => text.split(' ')))
     expect(words.filter((word) => !kept.has(word))).toEqual([])
   })
-  fc.assert(property, { seed: 1, numRuns: 50 })
+  await fc.assert(property, { seed: 1, numRuns: 50 })
 })
 
 test('a note does not grow with the number of its saves, and heads merge without duplicates', () => {

@@ -1,6 +1,6 @@
 /** Tests garbage collection, pin status and repair in an embedded store with damaged block files. */
 import * as dagCbor from '@ipld/dag-cbor'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { raceSignal } from 'race-signal'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -339,7 +339,7 @@ it('never deletes an intact pinned block or returns corrupt data, for any order 
     fc.tuple(fc.constant('read' as const), anyBlock),
     fc.tuple(fc.constant('others have' as const), fc.subarray(blocks))
   )
-  const property = fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 14, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 4, maxLength: 14, size: 'max' }), async (steps) => {
     const peer = await new DamagedPeer().start()
     const expectBytes = (read: Uint8Array | undefined, { bytes }: Block): void => {
       if (read !== undefined) expect([...read]).toEqual([...bytes])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -43,7 +43,7 @@ it('detects any corrupted byte in a table, and never returns wrong values', asyn
   const { table, entries } = await written()
   let kept = 0
   const at = fc.oneof(fc.nat(table.length - 49), fc.nat(4000).map((back) => table.length - 49 - back))
-  fc.assert(fc.property(at, fc.integer({ min: 1, max: 255 }), (at, change) => {
+  await fc.assert(fc.property(at, fc.integer({ min: 1, max: 255 }), (at, change) => {
     const bytes = Uint8Array.from(table)
     bytes[at] = (bytes[at] ?? 0) ^ change
     let found: ReadonlyMap<string, string>

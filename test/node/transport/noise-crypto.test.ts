@@ -9,8 +9,8 @@ const bytes = (length: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ minL
 const message = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 4 })
 const additional = fc.uint8Array({ maxLength: 40 })
 
-it('encrypts and decrypts like the Noise library, for contiguous and chunked input', () => {
-  fc.assert(fc.property(message, bytes(12), additional, bytes(32), (parts, nonce, ad, key) => {
+it('encrypts and decrypts like the Noise library, for contiguous and chunked input', async () => {
+  await fc.assert(fc.property(message, bytes(12), additional, bytes(32), (parts, nonce, ad, key) => {
     const list = new Uint8ArrayList(...parts)
     const whole = list.slice()
     const sealed = pureJsCrypto.chaCha20Poly1305Encrypt(whole, nonce, ad, key).subarray()
@@ -26,8 +26,8 @@ it('encrypts and decrypts like the Noise library, for contiguous and chunked inp
   }))
 })
 
-it('rejects a modified or truncated ciphertext', () => {
-  fc.assert(fc.property(message, bytes(12), additional, bytes(32), fc.nat(), (parts, nonce, ad, key, where) => {
+it('rejects a modified or truncated ciphertext', async () => {
+  await fc.assert(fc.property(message, bytes(12), additional, bytes(32), fc.nat(), (parts, nonce, ad, key, where) => {
     const sealed = pureJsCrypto.chaCha20Poly1305Encrypt(new Uint8ArrayList(...parts).slice(), nonce, ad, key).slice()
     sealed[where % sealed.length] = (sealed[where % sealed.length] ?? 0) ^ 1
     expect(() => noiseCrypto.chaCha20Poly1305Decrypt(sealed, nonce, ad, key)).toThrow()
@@ -35,8 +35,8 @@ it('rejects a modified or truncated ciphertext', () => {
   }))
 })
 
-it('derives the same keys and hashes as the Noise library', () => {
-  fc.assert(
+it('derives the same keys and hashes as the Noise library', async () => {
+  await fc.assert(
     fc.property(bytes(32), bytes(32), message, (one, other, parts) => {
       const [local, remote] = [
         noiseCrypto.generateX25519KeyPairFromSeed(one),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { isLinearizable, type Operation } from './linearizability.ts'
 
@@ -22,7 +22,7 @@ it.each([
   expect(isLinearizable(history)).toBe(expected)
 })
 
-it('gives the same result as a brute-force search over all orders', () => {
+it('gives the same result as a brute-force search over all orders', async () => {
   const fits = (left: readonly Operation[], value: string): boolean =>
     left.length === 0
     || left.some((next) =>
@@ -32,7 +32,7 @@ it('gives the same result as a brute-force search over all orders', () => {
   const operation = fc.tuple(fc.nat(2), fc.constantFrom('', 'a', 'b'), fc.nat(10), fc.nat(4)).map((
     [kind, value, begin, time]
   ) => kind === 0 ? write(value, begin) : (kind === 1 ? write : read)(value, begin, begin + time))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 7 }), (history) => isLinearizable(history) === fits(history, '')),
     { seed: 1, numRuns: 3000 }
   )

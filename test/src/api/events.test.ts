@@ -262,7 +262,7 @@ describe('server-sent events', () => {
       data: fc.string().filter((text) => !/[\r\n]/.test(text))
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(event, { maxLength: 8 }), fc.integer({ min: 1, max: 9 }), async (events, step) => {
+      fc.property(fc.array(event, { maxLength: 8 }), fc.integer({ min: 1, max: 9 }), async (events, step) => {
         const parts = events.flatMap((each) => [encodeComment('x'), encodeSentEvent(each)])
         const whole = new Uint8Array(await new Blob(parts as BlobPart[]).arrayBuffer())
         const cut = async function* (): AsyncGenerator<Uint8Array> {

@@ -88,11 +88,11 @@ describe('join links', () => {
     })
   })
 
-  test('throws a decoding error for a malformed invite response', () => {
+  test('throws a decoding error for a malformed invite response', async () => {
     for (const value of [null, {}, { fragment: 'x', role: 'member' }, { fragment: 'join=x', role: 1 }] as const) {
       expect(() => decoded(peersApi.invite, value)).toThrow()
     }
-    fc.assert(fc.property(fc.jsonValue(), (value) => {
+    await fc.assert(fc.property(fc.jsonValue(), (value) => {
       try {
         decoded(peersApi.invite, value as Json)
       } catch (error) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   addedFromJson,
@@ -88,11 +88,11 @@ const json = fc.letrec<{ value: Json }>((tie) => ({
   )
 })).value
 
-test("JSON encoding keeps int64 values exact, and matches JSON.stringify except for Go's escapes", () => {
-  fc.assert(fc.property(json, (value) => {
+test("JSON encoding keeps int64 values exact, and matches JSON.stringify except for Go's escapes", async () => {
+  await fc.assert(fc.property(json, (value) => {
     expect(parseJson(encodeJson(value))).toEqual(value)
   }))
-  fc.assert(fc.property(fc.jsonValue(), (value) => {
+  await fc.assert(fc.property(fc.jsonValue(), (value) => {
     expect(encodeJson(value as Json)).toBe(stringifyGo(value))
     expect(JSON.parse(encodeJson(value as Json, '    '))).toEqual(JSON.parse(JSON.stringify(value)))
   }))
@@ -101,7 +101,7 @@ test("JSON encoding keeps int64 values exact, and matches JSON.stringify except 
   )
 })
 
-test('names the invalid field when a value has the wrong shape', () => {
+test('names the invalid field when a value has the wrong shape', async () => {
   const decoders = [
     peerInfoFromJson,
     globalPinInfoFromJson,
@@ -112,7 +112,7 @@ test('names the invalid field when a value has the wrong shape', () => {
     repoGcFromJson,
     addedFromJson
   ]
-  fc.assert(fc.property(json, (value) => {
+  await fc.assert(fc.property(json, (value) => {
     for (const decode of decoders) {
       try {
         decode(value)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { entryOf } from '../../../src/api/multipart/entries.ts'
 import { boundaryOf, parseMultipart } from '../../../src/api/multipart/parser.ts'
@@ -57,7 +57,7 @@ const entry: fc.Arbitrary<UploadEntry> = fc.oneof(
 
 test('round-trips entries across arbitrary chunk boundaries', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(entry, { maxLength: 6 }),
       fc.array(fc.integer({ min: 1, max: 80 }), { minLength: 1, maxLength: 6 }),
       async (entries, sizes) => {
@@ -97,7 +97,7 @@ test('given arbitrary bytes, the parser either succeeds or throws a DecodeError'
     { maxLength: 30 }
   ).map((parts) => encoder.encode(parts.join('')))
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(noise, fc.uint8Array({ maxLength: 400 })),
       fc.integer({ min: 1, max: 50 }),
       async (bytes, size) => {

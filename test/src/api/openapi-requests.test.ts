@@ -2,7 +2,7 @@
  * Sends valid and invalid requests generated from the OpenAPI document. Every response must match the document, and
  * every 5xx response must have one of the expected error messages.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
 import { createApi, endpoints } from '../../../src/api/api.ts'
@@ -33,7 +33,7 @@ const expectedErrors = [
 describe('requests generated from the OpenAPI document', () => {
   test.each(operationsOf(description))('%s %s', async (template, method, operation) => {
     await fc.assert(
-      fc.asyncProperty(requestsTo(template, method, operation), async (request) => {
+      fc.property(requestsTo(template, method, operation), async (request) => {
         const cluster = new MemoryCluster()
         await cluster.pin(CID.parse(cid), { name: 'here' })
         if (template === '/pins/recover') cluster.statusOfPins = 'pin_error'

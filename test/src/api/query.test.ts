@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { pinQuery, selectionQuery } from '../../../src/api/client/requests/query.ts'
 import { parseRange } from '../../../src/api/http/range.ts'
@@ -72,8 +72,8 @@ test('reports a specific error for each invalid option', () => {
   }
 })
 
-test('round-trips pin options from the client to the server', () => {
-  fc.assert(fc.property(
+test('round-trips pin options from the client to the server', async () => {
+  await fc.assert(fc.property(
     fc.record({
       name: fc.string(),
       mode: fc.constantFrom('recursive' as const, 'direct' as const),
@@ -98,7 +98,7 @@ test('round-trips pin options from the client to the server', () => {
   ))
 })
 
-test('round-trips list filters from the client to the server', () => {
+test('round-trips list filters from the client to the server', async () => {
   const text = fc.string({ unit: 'grapheme', minLength: 1 })
   const selection = fc.record(
     {
@@ -110,7 +110,7 @@ test('round-trips list filters from the client to the server', () => {
     },
     { requiredKeys: [] }
   )
-  fc.assert(fc.property(selection, (wanted) => {
+  await fc.assert(fc.property(selection, (wanted) => {
     const read = pinSelection(new URLSearchParams(selectionQuery(wanted).toString()))
     expect(
       Object.fromEntries(
@@ -125,7 +125,7 @@ test('round-trips list filters from the client to the server', () => {
   })
 })
 
-test('parses an arbitrary query or rejects it with 400', () => {
+test('parses an arbitrary query or rejects it with 400', async () => {
   const names = fc.constantFrom(
     'name',
     'mode',
@@ -152,7 +152,7 @@ test('parses an arbitrary query or rejects it with 400', () => {
     fc.string(),
     fc.constantFrom('1', '-1', '1e3', '1h', cid, '/ip4/1.2.3.4/tcp/1', 'all', 'pinned', '2026-13-01T00:00:00Z')
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(names, values), { maxLength: 8 }), (pairs) => {
       const query = new URLSearchParams(pairs)
       for (const read of [
@@ -175,7 +175,7 @@ test('parses an arbitrary query or rejects it with 400', () => {
   )
 })
 
-test('validates CIDs and peer IDs in path parameters', () => {
+test('validates CIDs and peer IDs in path parameters', async () => {
   const texts: Readonly<Record<string, string>> = {
     '': 'cid too short',
     x: 'cid too short',
@@ -187,7 +187,7 @@ test('validates CIDs and peer IDs in path parameters', () => {
   }
   expect(cidParameter(cidParameter(cid).toV1().toString()).toString()).toBe(cid)
   expect(() => peerParameter('x')).toThrow('error decoding Peer ID: ')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       try {
         cidParameter(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
@@ -389,8 +389,8 @@ describe('service.json', () => {
     expect(configText({ a: '<b>&' })).toBe('{\n  "a": "\\u003cb\\u003e\\u0026"\n}')
   })
 
-  test('returns a configuration or throws InvalidConfigError for any JSON input', () => {
-    fc.assert(
+  test('returns a configuration or throws InvalidConfigError for any JSON input', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(
           'cluster',
@@ -423,8 +423,8 @@ describe('service.json', () => {
     )
   })
 
-  test('round-trips any valid configuration', () => {
-    fc.assert(
+  test('round-trips any valid configuration', async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           name: fc.string(),

@@ -94,7 +94,7 @@ function withValue (document: Json | undefined, [key, ...rest]: readonly string[
     }
 }
 
-test('each environment variable sets its own key and no other', () => {
+test('each environment variable sets its own key and no other', async () => {
   expect(keys.length).toBeGreaterThan(100)
   expect(new Set(keys.map(({ variable }) => variable)).size).toBe(keys.length)
   for (const { path, variable, field } of keys) {
@@ -104,7 +104,7 @@ test('each environment variable sets its own key and no other', () => {
       expect(() => applyEnvironment(full, { [variable]: 'x' }), variable).toThrow(variable)
       continue
     }
-    fc.assert(
+    await fc.assert(
       fc.property(sample, ([text, value]) => {
         const applied = applyEnvironment(full, { [variable]: text })
         expect(valueAt(applied, path), variable).toEqual(value)

@@ -93,7 +93,7 @@ describe('address parsing', () => {
     expect(servedBy({ origin: 'https://h', pathname: '/' })).toBe('https://h')
   })
 
-  it('parses any URL fragment into a route', () => {
+  it('parses any URL fragment into a route', async () => {
     expect(parseRoute('').parts).toEqual(['overview'])
     expect(parseRoute('#/pins/bafy?x=1').parts).toEqual(['pins', 'bafy'])
     const query = { path: 'a b/ü?&=#%+', q: 'x' }
@@ -101,7 +101,7 @@ describe('address parsing', () => {
       parts: ['pins'],
       query
     })
-    fc.assert(fc.property(fc.string(), (text) => {
+    await fc.assert(fc.property(fc.string(), (text) => {
       expect(parseRoute(`#${text}`).parts.length).toBeGreaterThan(0)
     }))
   })
@@ -116,7 +116,7 @@ describe('address parsing', () => {
 })
 
 describe('file handling', () => {
-  it('detects the media type from the first bytes', () => {
+  it('detects the media type from the first bytes', async () => {
     expect(mediaOf(new Uint8Array([0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]))).toEqual({
       kind: 'image',
       type: 'image/png'
@@ -128,7 +128,7 @@ describe('file handling', () => {
     expect(mediaOf(new Uint8Array([0, 1, 2, 3]))).toBeUndefined()
     // The first bytes may end in the middle of a multibyte character.
     expect(mediaOf(new TextEncoder().encode('世').subarray(0, 2))).toEqual({ kind: 'text', type: 'text/plain' })
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
       expect(() => mediaOf(bytes)).not.toThrow()
     }))
   })

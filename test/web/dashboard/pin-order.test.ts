@@ -106,7 +106,7 @@ describe('filters', () => {
   })
 })
 
-it('criteria survive the URL, and invalid parameters are ignored', () => {
+it('criteria survive the URL, and invalid parameters are ignored', async () => {
   const criteria = fc.record<Criteria>({
     search: fc.string({ unit: 'grapheme' }),
     filter: fc.constantFrom('', 'at-risk'),
@@ -115,7 +115,7 @@ it('criteria survive the URL, and invalid parameters are ignored', () => {
     sort: fc.constantFrom('added', 'name', 'size', 'copies'),
     descending: fc.boolean()
   })
-  fc.assert(fc.property(criteria, (each) => {
+  await fc.assert(fc.property(criteria, (each) => {
     expect(criteriaOf(parseRoute(hrefWith(['pins'], queryOf(each))).query)).toEqual(each)
   }))
   expect(criteriaOf({ filter: 'constructor', sort: 'x', type: 'y' })).toEqual(allPins)

@@ -33,8 +33,8 @@ describe('parsing pin listing lines', () => {
       .toMatchObject({ isPart: true, created: 0 })
   })
 
-  it('parses or skips arbitrary JSON without throwing', () => {
-    fc.assert(
+  it('parses or skips arbitrary JSON without throwing', async () => {
+    await fc.assert(
       fc.property(
         fc.dictionary(
           fc.constantFrom(
@@ -60,10 +60,10 @@ describe('parsing pin listing lines', () => {
 })
 
 describe('PinTable', () => {
-  it('shows the newest version of a name in one row, and a pin with an invalid record in its own', () => {
+  it('shows the newest version of a name in one row, and a pin with an invalid record in its own', async () => {
     const versions = [2000, 3000, 4000].map((number) => pinToJson(versionPin({ number })))
     const commands = fc.array(fc.tuple(fc.constantFrom('put', 'forge', 'remove'), fc.constantFrom(...versions)))
-    fc.assert(fc.property(commands, (run) => {
+    await fc.assert(fc.property(commands, (run) => {
       const table = new PinTable()
       for (const [command, pin] of run) {
         const row = rowOf({ ...pin, ...command === 'forge' && { metadata: versionPin({ size: 9 }).metadata } })
@@ -79,12 +79,12 @@ describe('PinTable', () => {
     }))
   })
 
-  it('keeps correct counts as pins are added, updated, selected and removed', () => {
+  it('keeps correct counts as pins are added, updated, selected and removed', async () => {
     const commands = fc.array(
       fc.tuple(fc.constantFrom('put', 'remove', 'select', 'unselect'), fc.integer({ min: 0, max: 9 })),
       { maxLength: 60 }
     )
-    fc.assert(fc.property(commands, (run) => {
+    await fc.assert(fc.property(commands, (run) => {
       const table = new PinTable()
       const model = new Map<string, boolean>()
       for (const [command, number] of run) {

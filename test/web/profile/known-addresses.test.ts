@@ -1,5 +1,5 @@
 /** Tests reading the peer addresses that a tab saved, including corrupt data. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { MemoryStore } from '../../../src/base/store/memory.ts'
 import { knownAddresses } from '../../../web/profile/known-addresses.ts'
@@ -23,7 +23,7 @@ it('reads saved addresses, skips invalid ones and limits their number', async ()
 
 it('never throws on corrupt data', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(fc.uint8Array(), fc.string().map((text) => new TextEncoder().encode(`/ip4/${text}\n${address}`))),
       async (value) => {
         for (const text of await read(value)) expect(text).toMatch(/^\//)

@@ -1,5 +1,5 @@
 /** Tests the validation of messages between tabs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { TabMessage } from '../../../web/tabs/messages.ts'
 import { decodeTabMessage, maxChunk, window } from '../../../web/tabs/messages.ts'
@@ -35,18 +35,18 @@ const message: fc.Arbitrary<TabMessage> = fc.oneof(
   fc.record({ kind: fc.constant('fail' as const), id, message: fc.string() })
 )
 
-it('decodes every valid message', () => {
-  fc.assert(fc.property(message, (sent) => {
+it('decodes every valid message', async () => {
+  await fc.assert(fc.property(message, (sent) => {
     expect(decodeTabMessage(structuredClone(sent))).toEqual(sent)
   }))
 })
 
-it('rejects invalid messages without throwing', () => {
-  fc.assert(fc.property(fc.anything(), (value) => {
+it('rejects invalid messages without throwing', async () => {
+  await fc.assert(fc.property(fc.anything(), (value) => {
     expect(decodeTabMessage(value)).toBeUndefined()
   }))
   const wrong = fc.oneof(fc.constant(null), fc.boolean(), fc.double(), fc.object(), fc.constant('x'.repeat(70_000)))
-  fc.assert(fc.property(message, fc.nat(), wrong, (sent, at, value) => {
+  await fc.assert(fc.property(message, fc.nat(), wrong, (sent, at, value) => {
     const fields = Object.keys(sent)
     const field = fields[at % fields.length] ?? 'kind'
     const decoded = decodeTabMessage({ ...sent, [field]: value })

@@ -1,6 +1,6 @@
 /** Tests that `ipfs-cluster-ctl get` writes every entry as stored, or reports it as renamed or skipped. */
 import * as dagPb from '@ipld/dag-pb'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
@@ -247,7 +247,7 @@ test('on Windows, saves every file of any tree once, inside the target, under a 
   const files = fc.constant('')
   const trees = fc.record({ entries: entriesOf(fc.oneof(files, fc.record({ entries: entriesOf(files) }))) })
   await fc.assert(
-    fc.asyncProperty(storedName, trees, async (name, shape) => {
+    fc.property(storedName, trees, async (name, shape) => {
       const contents: string[] = []
       const filled = (stored: Stored): Stored =>
         typeof stored === 'string'

@@ -1,5 +1,5 @@
 /** Tests the server's and the command's side of the folder of jobs together. The runs are mocks. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { existsSync } from 'node:fs'
 import { rm, stat, writeFile } from 'node:fs/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -236,10 +236,10 @@ it('fails if no server runs, if it ignores the request, or if it ends during the
   await expect(request(first).result).rejects.toThrow('no server is running')
 })
 
-it('decodes only definitions of a publish or a backup with a safe ID and a positive interval', () => {
+it('decodes only definitions of a publish or a backup with a safe ID and a positive interval', async () => {
   const valid = testJob('a')
   const values = fc.oneof(fc.jsonValue(), fc.constantFrom('../a', 'gc', 'publish', 0, -1, 0.5, 1e300, [1], { HOME: 1 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...Object.keys(valid), 'other'), values, (key, value) => {
       let job
       try {

@@ -1,5 +1,5 @@
 /** Tests when jobs run: after sleep, after failures, and with a clock that jumps. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { StoredJob } from '../../../../node/features/jobs/job-files.ts'
 import type { Job } from '../../../../node/features/jobs/job.ts'
@@ -90,9 +90,9 @@ it('keeps the interval after the clock was set back by a year', () => {
   expect(run(2 * day)).toEqual(['a 60', 'a 1500'])
 })
 
-it('is not stopped by any jumps of the clock', () => {
+it('is not stopped by any jumps of the clock', async () => {
   const jumps = fc.array(fc.integer({ min: -400, max: 400 }), { minLength: 1, maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(jumps, fc.constantFrom(hour, day), (steps, unit) => {
       const { clock, schedule, run } = scheduled([testJob('a', { interval: 4 * hour })])
       const correct = clock.wall

@@ -1,5 +1,5 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'
 import { expect, it } from 'vitest'
@@ -28,7 +28,7 @@ it('reads an entry that 0.5.0 has written', () => {
     .toEqual({ pack: '0123456789abcdef', offset: 26, length: 137, size: 100, isLeaf: true })
 })
 
-it('decodes an entry with or without a checksum, and ignores it if a bit is flipped or its end is missing', () => {
+it('decodes an entry with or without a checksum, and ignores it if a bit is flipped or its end is missing', async () => {
   const entries = fc.record({
     pack: fc.stringMatching(/^[0-9a-f]{16}$/),
     offset: fc.nat(),
@@ -39,7 +39,7 @@ it('decodes an entry with or without a checksum, and ignores it if a bit is flip
       nil: undefined
     })
   })
-  fc.assert(
+  await fc.assert(
     fc.property(entries, fc.nat(), fc.nat(7), (entry, position, bit) => {
       const operation = putEntry('at/key', entry)
       assert(operation.type === 'put')

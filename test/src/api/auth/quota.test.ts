@@ -2,7 +2,7 @@
  * Tests that pin quotas are enforced in both commit modes: when each pin is committed immediately, and when pins are
  * queued and committed in batches.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
@@ -135,7 +135,7 @@ const step = fc.oneof(
 
 it('never exceeds the quota or leaks a reservation in any sequence of pins and unpins', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 16 }),
       fc.constantFrom(undefined, 1, 2, 5),
       async (steps, maxBatchSize) => {

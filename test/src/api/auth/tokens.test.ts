@@ -1,5 +1,5 @@
 /** Tests scoped tokens on the REST API and the Pinning Service API. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
 import { createApi, endpoints } from '../../../../src/api/api.ts'
@@ -262,7 +262,7 @@ test('round-trips token records without storing their secrets', async () => {
   expect(await checkToken({ find: async () => created.record }, created.token, 1_700_000_000_001)).toBe(created.record)
 })
 
-test('decoding an arbitrary token file either throws or returns valid records', () => {
+test('decoding an arbitrary token file either throws or returns valid records', async () => {
   const texts = fc.oneof(
     fc.string(),
     fc.json(),
@@ -275,7 +275,7 @@ test('decoding an arbitrary token file either throws or returns valid records', 
       )
     }).map((value) => JSON.stringify(value))
   )
-  fc.assert(fc.property(texts, (text) => {
+  await fc.assert(fc.property(texts, (text) => {
     let tokens
     try {
       tokens = decodeTokens(text)

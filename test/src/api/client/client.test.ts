@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { MultihashDigest } from 'multiformats'
 import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
@@ -107,7 +107,7 @@ test('filters lists on the server, or in the client if the server does not suppo
     },
     { requiredKeys: [] }
   )
-  await fc.assert(fc.asyncProperty(selection, async (wanted) => {
+  await fc.assert(fc.property(selection, async (wanted) => {
     const lists = await Promise.all(
       [client, go].flatMap((each) => [each.pins(wanted), each.statusAll(wanted)]).map(async (list) =>
         (await collect<{ readonly cid: CID }>(list)).map((item) => item.cid.toString())

@@ -71,7 +71,7 @@ it('neither loses nor repeats an event when streams replace each other', async (
   const steps = fc.array(fc.constantFrom('emit', 'emit', 'subscribe', 'wait', 'wait'), { maxLength: 40 })
   const delays = fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 9 })
   await fc.assert(
-    fc.asyncProperty(steps, delays, async (actions, ticks) => {
+    fc.property(steps, delays, async (actions, ticks) => {
       let turn = 0
       const delay = async (): Promise<void> => {
         for (let left = ticks[turn++ % ticks.length] ?? 0; left > 0; left--) await Promise.resolve()

@@ -1,5 +1,5 @@
 /** Tests the names and the limits of ZIP archives. `pin-content.spec.ts` checks the files in a downloaded archive. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ZipEntry, ZipSource } from '../../../../src/api/zip.ts'
 import { zipOf } from '../../../../src/api/zip.ts'
@@ -51,7 +51,7 @@ test('renames only the entries that Windows would reject or confuse, as `get` do
 
 test('gives each entry a name of its own that Windows allows', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.oneof(storedName, fc.constantFrom('', '.', '..', 'a/b'))), async (stored) => {
+    fc.property(fc.array(fc.oneof(storedName, fc.constantFrom('', '.', '..', 'a/b'))), async (stored) => {
       // A folder that was extracted and added again has entries that are named like the substitutes.
       const names = await namesInArchive([...stored, ...await namesInArchive(stored)])
       expect(names.filter((name) => name === '' || !isWindowsName(name.toWellFormed()))).toEqual([])

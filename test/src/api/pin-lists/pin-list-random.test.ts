@@ -2,7 +2,7 @@
  * Property test for the pin list parser: in any combination of the supported formats, each CID is either accepted as a
  * pin or reported as a problem.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { readPinList } from '../../../../src/api/pin-lists/pin-list.ts'
@@ -102,8 +102,8 @@ const parts = fc.array(
 
 it.each([24, 25, 26, 27])(
   'accepts or reports every CID in a random mix of formats, except those it must skip (seed %d)',
-  (seed) => {
-    fc.assert(
+  async (seed) => {
+    await fc.assert(
       fc.property(parts, fc.constantFrom('add' as const, 'remove' as const), (drawn, purpose) => {
         const wanted: string[] = []
         let [text, next] = ['', 0]

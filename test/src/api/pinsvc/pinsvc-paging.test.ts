@@ -1,5 +1,5 @@
 /** Tests the filters and paging of the Pinning Service API against a simple reference model. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
@@ -167,7 +167,7 @@ const matchesName = (name: string, wanted: string, match: string | undefined): b
 
 test('lists the matching pins newest first, with their total count', async () => {
   await fc.assert(
-    fc.asyncProperty(pins, query, async (given, params) => {
+    fc.property(pins, query, async (given, params) => {
       const wanted = given.map((pin, index) => ({
         ...pin,
         requestid: cidOf(index).toString(),
@@ -205,7 +205,7 @@ test('lists the matching pins newest first, with their total count', async () =>
 
 test('returns every pin exactly once when paging with nanosecond or millisecond times', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: 0, max: 250 }),
       fc.nat(1),
       fc.integer({ min: 8, max: 50 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { expect, test } from 'vitest'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
@@ -356,7 +356,7 @@ test('responds to an arbitrary body with 202 or 400, and pins only on 202', asyn
       JSON.stringify(value, (_key, inner: unknown) => typeof inner === 'bigint' ? inner.toString() : inner)
     )
   await fc.assert(
-    fc.asyncProperty(fc.oneof(near, fc.string(), fc.json(), fc.uint8Array()), async (body) => {
+    fc.property(fc.oneof(near, fc.string(), fc.json(), fc.uint8Array()), async (body) => {
       const { cluster, call } = setup()
       const result = await call('POST', '/pins', body)
       expect([202, 400]).toContain(result.status)
@@ -386,7 +386,7 @@ test('responds to an arbitrary query with 200 or 400', async () => {
     'meta['
   )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.tuple(names, fc.oneof(fc.string(), fc.json(), fc.constantFrom('pinned', '10', `${at}Z`, cid, '{}')))),
       async (pairs) => {
         const result = await call('GET', `/pins?${new URLSearchParams(pairs).toString()}`)

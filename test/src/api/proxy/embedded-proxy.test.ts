@@ -1,5 +1,5 @@
 /** Tests the IPFS proxy on an embedded store, with valid and invalid requests. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test } from 'vitest'
 import { embeddedIpfs } from '../../../../src/api/proxy/embedded.ts'
@@ -239,7 +239,7 @@ describe('kubo RPC API of the embedded store', () => {
       fc.constantFrom(file, folder, `/ipfs/${folder}/a.txt`, '/ipns/x.example', '-1', '1s', 'true')
     )
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         command,
         fc.array(
           fc.tuple(fc.constantFrom('arg', 'offset', 'length', 'timeout', 'offline', 'stream', 'encoding'), value),

@@ -2,7 +2,7 @@
  * Tests the IPFS proxy on an in-memory cluster: compares its responses with those recorded from the Go implementation,
  * and checks the cases in which Go has known bugs.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, test, vi } from 'vitest'
 import type { ApiRequest } from '../../../../src/api/http/response.ts'
@@ -576,7 +576,7 @@ describe('requests forwarded to kubo', () => {
 test('given an arbitrary argument, pin/add either pins it or returns an error and pins nothing', async () => {
   const { cluster, call } = open()
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(
         fc.string({ unit: 'binary' }),
         fc.constantFrom(cid, `/ipfs/${cid}`, `/ipns/x`, '/ipld', `${cid}/a//b/`),

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { LruMap } from '../../../../src/base/collections/bounded-map.ts'
 
-it('keeps the most recently used entries, in the order they were used', () => {
+it('keeps the most recently used entries, in the order they were used', async () => {
   const key = fc.oneof(fc.nat(20).map(String), fc.constant('__proto__'))
-  fc.assert(fc.property(fc.array(key), fc.integer({ min: 1, max: 10 }), (keys, capacity) => {
+  await fc.assert(fc.property(fc.array(key), fc.integer({ min: 1, max: 10 }), (keys, capacity) => {
     const map = new LruMap<string, string>(capacity)
     for (const key of keys) {
       if (map.get(key) === undefined) map.set(key, `value ${key}`)

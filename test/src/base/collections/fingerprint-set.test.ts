@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { FingerprintSet } from '../../../../src/base/collections/fingerprint-set.ts'
 
@@ -10,9 +10,9 @@ function setOf (texts: readonly string[]): FingerprintSet {
 
 const numbered = (prefix: string, length: number): string[] => Array.from({ length }, (_, index) => prefix + index)
 
-it('contains every string that was added to it, or to a set that was merged into it', () => {
+it('contains every string that was added to it, or to a set that was merged into it', async () => {
   const texts = fc.tuple(fc.string(), fc.nat(2000)).map(([prefix, length]) => [prefix, ...numbered(prefix, length)])
-  fc.assert(
+  await fc.assert(
     fc.property(texts, texts, texts, (first, merged, last) => {
       const set = setOf(first)
       set.addAll(setOf(merged))

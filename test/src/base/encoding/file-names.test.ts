@@ -1,13 +1,13 @@
 /** Tests the conversion of file names to and from bytes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { bytesOfName, nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 
-it('round-trips arbitrary bytes, and decodes valid UTF-8 as text', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
+it('round-trips arbitrary bytes, and decodes valid UTF-8 as text', async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
     expect(bytesOfName(nameOfBytes(bytes))).toEqual(bytes)
   }))
-  fc.assert(fc.property(fc.string({ unit: 'grapheme' }).filter((text) => text.isWellFormed()), (text) => {
+  await fc.assert(fc.property(fc.string({ unit: 'grapheme' }).filter((text) => text.isWellFormed()), (text) => {
     expect(nameOfBytes(new TextEncoder().encode(text))).toBe(text)
     expect(bytesOfName(text)).toEqual(new TextEncoder().encode(text))
   }))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { asObject, encodeJson, parseJson } from '../../../../src/base/encoding/go/json.ts'
 import { withChecksum, withoutChecksum } from '../../../../src/base/encoding/json-checksum.ts'
@@ -17,8 +17,8 @@ function decoded (bytes: Uint8Array): unknown {
   }
 }
 
-it('returns the original content or throws, whichever bit is flipped', () => {
-  fc.assert(
+it('returns the original content or throws, whichever bit is flipped', async () => {
+  await fc.assert(
     fc.property(documents, fc.nat(), (document, bit) => {
       const bytes = new TextEncoder().encode(encodeJson(withChecksum(document), '  '))
       expect(decoded(bytes)).toEqual(document)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { portableWord, shellWord } from '../../../../src/base/encoding/shell-words.ts'
 
@@ -58,8 +58,8 @@ function throughPowerShell (word: string): string {
 
 const hostile = fc.string({ unit: fc.constantFrom(...'ab %!^&|<>()"\'$`\\@,;:-‘’“”'.split('')) })
 
-it('keeps any name as one argument in cmd and in PowerShell', () => {
-  fc.assert(
+it('keeps any name as one argument in cmd and in PowerShell', async () => {
+  await fc.assert(
     fc.property(hostile, (text) => {
       const portable = portableWord(text)
       const lines = [shellWord(text, 'cmd'), throughPowerShell(shellWord(text, 'powershell'))]

@@ -43,8 +43,8 @@ describe('text file decoding', () => {
     )
   })
 
-  it('gives the same result for any chunk size', () => {
-    fc.assert(
+  it('gives the same result for any chunk size', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'binary' }).filter((text) => !text.includes('\0') && text.isWellFormed()),
         fc.constantFrom('utf8', 'little', 'big'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { AllocationRequest } from '../../../../src/cluster/allocator/allocator.ts'
 import { balancedAllocator } from '../../../../src/cluster/allocator/balanced.ts'
@@ -119,8 +119,8 @@ describe('balanced allocator', () => {
     list.map((one, index): Host => ({ ...one, number: index + 1 }))
   )
 
-  it('never picks two peers from one group while another group has peers left', () => {
-    fc.assert(fc.property(hosts, (list) => {
+  it('never picks two peers from one group while another group has peers left', async () => {
+    await fc.assert(fc.property(hosts, (list) => {
       const regionOf = new Map(list.map((one) => [String(testPeer(one.number)), one.region]))
       const left = Map.groupBy(list, ({ region }) => region)
       const remaining = new Map([...left].map(([region, members]) => [region, members.length]))
@@ -138,9 +138,9 @@ describe('balanced allocator', () => {
     }))
   })
 
-  it('returns distinct peers, respects the replication factors and keeps valid current allocations', () => {
+  it('returns distinct peers, respects the replication factors and keeps valid current allocations', async () => {
     const some = fc.uniqueArray(fc.integer({ min: 1, max: 14 }), { maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         hosts,
         some,

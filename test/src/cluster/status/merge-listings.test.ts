@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { RpcError } from '../../../../src/base/errors.ts'
 import type { Listing } from '../../../../src/cluster/status/merge-listings.ts'
@@ -50,7 +50,7 @@ describe('mergeListings', () => {
   it('yields each CID once, along with all peers that listed it, for sorted and unsorted listings', async () => {
     const numbers = fc.uniqueArray(fc.nat(60), { maxLength: 30 })
     const peers = fc.array(fc.record({ numbers, sorted: fc.boolean() }), { minLength: 1, maxLength: 3 })
-    await fc.assert(fc.asyncProperty(peers, async (list) => {
+    await fc.assert(fc.property(peers, async (list) => {
       const expected = new Map<number, string[]>()
       for (const [index, peer] of list.entries()) {
         for (const number of peer.numbers) {

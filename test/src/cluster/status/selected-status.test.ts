@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { SelectedComponents } from '../../../../src/cluster/status/selected-status.ts'
 import { selectedLines } from '../../../../src/cluster/status/selected-status.ts'
@@ -64,7 +64,7 @@ describe('the status of selected pins', () => {
       after: fc.option(fc.nat(60).map(testCid), { nil: undefined })
     })
     await fc.assert(
-      fc.asyncProperty(pins, bits, selection, fc.nat(5000), async (list, filter, wanted, size) => {
+      fc.property(pins, bits, selection, fc.nat(5000), async (list, filter, wanted, size) => {
         const cids = list.map((_, number) => testCid(number)).toSorted((a, b) => cidKey(a) < cidKey(b) ? -1 : 1)
         const infos = list.map(({ name, peerStatuses }, number): GlobalPinInfo => ({
           cid: cids[number] ?? testCid(0),

@@ -3,7 +3,7 @@
  * stores the pins in that order as long as they fit, and reports all other pins as `remote`.
  */
 import type { PeerId } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -466,7 +466,7 @@ describe('a peer with a storage budget', () => {
 describe('Selection', () => {
   it('never exceeds its budget, and reloads the same state from the store', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 1000 }),
         fc.array(
           fc.tuple(
@@ -535,8 +535,8 @@ describe('Selection', () => {
   })
 })
 
-it('PriorityQueue pops entries in descending order of their rank value', () => {
-  fc.assert(fc.property(fc.array(fc.nat()), (ranks) => {
+it('PriorityQueue pops entries in descending order of their rank value', async () => {
+  await fc.assert(fc.property(fc.array(fc.nat()), (ranks) => {
     const heap = new PriorityQueue()
     for (const rank of ranks) heap.push({ key: String(rank), rank })
     const popped = ranks.map(() => heap.pop()?.rank)

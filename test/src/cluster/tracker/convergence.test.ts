@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
 import type { AbortOptions } from '../../../../src/base/component.ts'
@@ -35,7 +35,7 @@ it.each([['one by one', MemoryConnector], ['several in one call', BatchConnector
   'IPFS converges to the pinset after any sequence of changes and failures: %s',
   async (_, Connector) => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.oneof({ weight: 3, arbitrary: numbered }, { weight: 2, arbitrary: plain }), { maxLength: 40 }),
         async (steps: readonly Step[]) => {
           const [pinset, connector, clock] = [new TestPinset(), new Connector(), new ManualClock()]

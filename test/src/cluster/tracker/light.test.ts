@@ -3,7 +3,7 @@
  * peers only as long as it has space. It reports the status `remote` for the content that does not fit.
  */
 import type { PeerId } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { FreshPins } from '../../../../src/cluster/tracker/fresh-pins.ts'
 import type { LightOptions } from '../../../../src/cluster/tracker/light/light-keeper.ts'
@@ -645,7 +645,7 @@ it(
       number: fc.integer({ min: 1, max: 4 })
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
         const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
         const tracker = statelessTracker(
           {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
@@ -99,7 +99,7 @@ describe('WaitingOperations', () => {
     expect(operations.oldest('pin')).toBeUndefined()
   })
 
-  it('behaves like a plain list under random operations', () => {
+  it('behaves like a plain list under random operations', async () => {
     const cid = fc.record({
       code: fc.constantFrom(0x55, 0x70),
       size: fc.constantFrom(0, 1, 32, 64),
@@ -122,7 +122,7 @@ describe('WaitingOperations', () => {
         type: fc.constantFrom('pin' as const, 'unpin' as const, 'remote' as const)
       })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
         const operations = new WaitingOperations()
         let plain: Array<{ readonly id: Uint8Array, readonly state: OperationState }> = []
@@ -260,14 +260,14 @@ describe('IpfsPins', () => {
     ]).toEqual([false, false, false])
   })
 
-  it('behaves like a plain map for random CIDs', () => {
+  it('behaves like a plain map for random CIDs', async () => {
     const cid = fc.record({
       code: fc.constantFrom(0x55, 0x70),
       hash: fc.constantFrom(0, 0x12, 0x13),
       digest: fc.uint8Array({ minLength: 0, maxLength: 40 })
     })
       .map(({ code, hash, digest }) => CID.createV1(code, Digest.create(hash, digest)))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(cid, fc.constantFrom('recursive', 'direct')), { maxLength: 200 }),
         fc.array(cid),

@@ -1,5 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
 import { systemClock } from '../../../../src/base/component.ts'
 import { ListSigner, maxListed, publicKeyOf } from '../../../../src/features/access/list-signer.ts'
@@ -52,7 +52,7 @@ const deliveries = fc.array(fc.constantFrom(...pool), { maxLength: 12 })
 it('any order and route of the same records gives the same roles, also after a restart', async () => {
   const order: readonly string[] = [...roles, ...modes]
   await fc.assert(
-    fc.asyncProperty(deliveries, deliveries, async (first, second) => {
+    fc.property(deliveries, deliveries, async (first, second) => {
       const storage = memoryStorage()
       const [{ list: one }, { list: two }, { list: direct }] = await Promise.all([open(storage), open(), open()])
       const all = [...first, ...second]
@@ -74,7 +74,7 @@ it('any order and route of the same records gives the same roles, also after a r
 
 it('no earlier record and no invitation gives a revoked peer its rights back', async () => {
   await fc.assert(
-    fc.asyncProperty(deliveries, deliveries, fc.constantFrom('restricted', 'closed'), async (before, after, mode) => {
+    fc.property(deliveries, deliveries, fc.constantFrom('restricted', 'closed'), async (before, after, mode) => {
       const signer = await open()
       await signer.list.merge(before)
       await signer.set([{ id: ben, name: '', value: 'revoked' }, { id: modeId, name: '', value: mode }])

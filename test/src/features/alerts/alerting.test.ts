@@ -1,5 +1,5 @@
 /** Tests that problems of in-memory peers raise alerts, that the alerts end, and what the webhook receives. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
@@ -324,7 +324,7 @@ it('whatever the stored records contain, the history opens, and a new alert reac
   const keys = fc.constantFrom('entry/0000000000000001', 'day/2026-01-01', 'alerts', 'webhook')
   const values = fc.oneof(fc.uint8Array(), fc.json().map((text) => new TextEncoder().encode(text)))
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(keys, values)), async (records) => {
+    fc.property(fc.array(fc.tuple(keys, values)), async (records) => {
       const [clock, store] = [new ManualClock(), new MemoryStore()]
       await store.batch(records.map(([key, value]) => ({ type: 'put', key: `/history/${key}`, value })))
       const history = new History({ store, clock })

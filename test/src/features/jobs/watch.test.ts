@@ -1,5 +1,5 @@
 /** Tests when jobs raise alerts on their own server and on others, and what the others learn. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeReports, reportsOf } from '../../../../src/features/jobs/reports.ts'
 import { isOverdue, isSilent, overdueText } from '../../../../src/features/jobs/silence.ts'
@@ -175,7 +175,7 @@ describe('another server', () => {
   })
 })
 
-it('decodes any value to a bounded list of reports that can be shown', () => {
+it('decodes any value to a bounded list of reports that can be shown', async () => {
   const number = fc.oneof(fc.nat(), fc.maxSafeInteger(), fc.double(), fc.anything())
   const record = fc.record({
     kind: fc.constantFrom('backup', 'publish', 'later', 1),
@@ -185,7 +185,7 @@ it('decodes any value to a bounded list of reports that can be shown', () => {
     target: fc.string()
   })
   const value = fc.oneof(fc.anything(), fc.array(fc.oneof(record, fc.anything()), { maxLength: 150, size: 'max' }))
-  fc.assert(fc.property(value, (each) => {
+  await fc.assert(fc.property(value, (each) => {
     const reports = decodeReports(each)
     for (const { kind, interval, lastSuccess, silence, ...rest } of reports) {
       expect([['backup', 'publish'].includes(kind), interval > 0, silence >= 0, rest]).toEqual([true, true, true, {}])

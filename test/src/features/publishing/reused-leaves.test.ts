@@ -1,5 +1,5 @@
 /** Tests that an edit which stores attributes shares the leaves of the file that it replaces. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { concat } from '../../../../src/base/encoding/bytes.ts'
@@ -56,7 +56,7 @@ const contents = fc.uint8Array({ maxLength: 2000, size: 'max' })
 const steps = fc.integer({ min: 1, max: 700 })
 
 it('writes only a new root for the same bytes, whatever their layout', async () => {
-  await fc.assert(fc.asyncProperty(contents, layouts, steps, async (bytes, options, step) => {
+  await fc.assert(fc.property(contents, layouts, steps, async (bytes, options, step) => {
     const { replace } = await stored(bytes, options)
     expect(await replace(fileOf(bytes, 2_000_000_000n, step))).toEqual({ added: 1, mtime: 2, bytes })
   }))
@@ -65,7 +65,7 @@ it('writes only a new root for the same bytes, whatever their layout', async () 
 it('stores the uploaded bytes if they differ anywhere, or are shorter or longer', async () => {
   const tails = fc.uint8Array({ maxLength: 3 })
   await fc.assert(
-    fc.asyncProperty(contents, layouts, steps, fc.nat(2100), tails, async (old, options, step, at, tail) => {
+    fc.property(contents, layouts, steps, fc.nat(2100), tails, async (old, options, step, at, tail) => {
       const { replace } = await stored(old, { ...options, preserveMtime: true })
       for (const rest of [new Uint8Array(), old.subarray(at + tail.length)]) {
         const bytes = concat([old.subarray(0, at), tail, rest])

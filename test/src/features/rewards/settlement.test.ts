@@ -1,7 +1,7 @@
 /** Tests settlement, from signed records to payout files. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { describe, expect, it } from 'vitest'
 import { readAddress } from '../../../../src/features/rewards/address.ts'
@@ -26,8 +26,8 @@ it.each(golden.vectors)('matches the golden vector: $name', ({ input, expected }
 })
 
 describe('epoch settlement', () => {
-  it('produces the same report for any record order, once all input records have arrived', () => {
-    fc.assert(
+  it('produces the same report for any record order, once all input records have arrived', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray(records), (arrived) => {
         const isWhole = [policy, ...claims, ...days, close].every((record) => arrived.includes(record))
         expect(judgeEpoch(community, 1, arrived)?.report).toEqual(isWhole ? report : undefined)

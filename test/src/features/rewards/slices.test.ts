@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { toHex } from 'multiformats/bytes'
 import { expect, it } from 'vitest'
 import { concat } from '../../../../src/base/encoding/bytes.ts'
@@ -17,7 +17,7 @@ function treeHash (pieces: readonly Uint8Array[]): Uint8Array {
 
 it('builds an RFC 6962 Merkle tree, and reads only one block to create the proof for a piece', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.integer({ min: 8, max: 9000 }), { minLength: 1, maxLength: 12 }), async (sizes) => {
+    fc.property(fc.array(fc.integer({ min: 8, max: 9000 }), { minLength: 1, maxLength: 12 }), async (sizes) => {
       const leaves = sizes.flatMap((size, position) => leavesOf(String(position), 1, size))
       const { root, size } = contentOf([...leaves, ...leaves])
       const [pin, blocks] = [root.cid.toString(), [root, ...leaves]]

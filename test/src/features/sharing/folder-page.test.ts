@@ -1,5 +1,5 @@
 /** Tests the gateway's pages and ZIP archives of folders. `link-page.spec.ts` opens them in a browser. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import {
@@ -22,7 +22,7 @@ it('shows every entry exactly once, whether the pages are turned forward or back
   const name = fc.tuple(fc.string({ maxLength: 3 }), fc.nat(2000), fc.constantFrom('', '.jpg', '.JPG', '.mp4'))
     .map((parts) => parts.join(''))
   await fc.assert(
-    fc.asyncProperty(fc.uniqueArray(name, { maxLength: 2500, size: 'max' }), async (names) => {
+    fc.property(fc.uniqueArray(name, { maxLength: 2500, size: 'max' }), async (names) => {
       const pageAt = async (position: Position) => {
         const { links, offset, total } = await sliceOf(
           mapped(names, (each) => ({ name: each, cid, size: 0n })),
@@ -65,7 +65,7 @@ it('orders the previews as the listing does, and finds a page that lists each', 
   const name = fc.tuple(fc.string({ maxLength: 2 }), fc.nat(200), fc.constantFrom('', '.jpg', '.mp4'))
     .map((parts) => parts.join(''))
   await fc.assert(
-    fc.asyncProperty(fc.uniqueArray(name, { maxLength: 200, size: 'max' }), async (names) => {
+    fc.property(fc.uniqueArray(name, { maxLength: 200, size: 'max' }), async (names) => {
       const links = () => mapped(names, (each) => ({ name: each, cid, size: 0n }))
       const pageAfter = async (after?: string) => (await sliceOf(links(), { after })).links.map((link) => link.name)
       const listed: string[] = []

@@ -1,5 +1,5 @@
 /** Tests what the gateway's cache saves, and that it never takes the place of a permission or a limit. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { identity } from 'multiformats/hashes/identity'
@@ -187,14 +187,14 @@ it('ends the download of a compressed file when the site is unshared', async () 
   await expect(response.bytes()).rejects.toThrow('not shared')
 })
 
-it('stays within its size, and keeps the entry that is used most', () => {
+it('stays within its size, and keeps the entry that is used most', async () => {
   const capacity = 100_000
   const sizes: ValueKind<number> = { name: 'size', sizeOf: (size) => size }
   const entries = fc.uniqueArray(fc.tuple(fc.integer({ min: 1, max: 255 }), fc.nat(2 * capacity)), {
     selector: ([key]) => key,
     size: 'medium'
   })
-  fc.assert(fc.property(entries, (added) => {
+  await fc.assert(fc.property(entries, (added) => {
     const cache = new ContentCache(capacity).view()
     cache.set(sizes, cidOf(0), 10)
     for (const [key, size] of added) {
@@ -217,11 +217,11 @@ it('compresses each file once in repeated crawls of a site that is larger than t
   expect(peer.compress.mock.calls.length).toBe(names.length)
 })
 
-it('evicts the least recently used entry, and takes copies first while they fill more than a quarter', () => {
+it('evicts the least recently used entry, and takes copies first while they fill more than a quarter', async () => {
   const [slots, size] = [8, 100_000]
   const kindOf = (isCopy: boolean): ValueKind<number> => ({ name: String(isCopy), isCopy, sizeOf: () => size })
   const uses = fc.array(fc.tuple(fc.boolean(), fc.nat(slots + 2)), { size: 'large' })
-  fc.assert(fc.property(uses, (used) => {
+  await fc.assert(fc.property(uses, (used) => {
     // The extra half of an entry leaves room for the keys.
     const cache = new ContentCache((slots + 0.5) * size)
     const [copies, computed] = [new Set<number>(), new Set<number>()]

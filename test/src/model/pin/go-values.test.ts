@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatDuration, parseDuration } from '../../../../src/base/encoding/go/duration.ts'
 import { formatGoTime, isZeroTime, maxTime, parseGoTime, zeroTime } from '../../../../src/base/encoding/go/time.ts'
@@ -40,8 +40,8 @@ describe('Go time', () => {
     }
   })
 
-  it('round-trips any time', () => {
-    fc.assert(fc.property(fc.integer({ min: zeroTime, max: maxTime }), (ms) => {
+  it('round-trips any time', async () => {
+    await fc.assert(fc.property(fc.integer({ min: zeroTime, max: maxTime }), (ms) => {
       expect(parseGoTime(formatGoTime(ms))).toBe(ms)
     }))
   })
@@ -96,8 +96,8 @@ describe('Go duration', () => {
     for (const [text, message] of texts) expect(() => parseDuration(text), text).toThrow(message)
   })
 
-  it('round-trips any duration', () => {
-    fc.assert(fc.property(fc.integer({ min: 0, max: 1e12 }), (ms) => {
+  it('round-trips any duration', async () => {
+    await fc.assert(fc.property(fc.integer({ min: 0, max: 1e12 }), (ms) => {
       expect(Math.abs(parseDuration(formatDuration(ms)) - ms)).toBeLessThan(1e-3)
     }))
   })

@@ -1,5 +1,5 @@
 import { peerIdFromString } from '@libp2p/peer-id'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
@@ -18,8 +18,8 @@ describe('keys', () => {
     })
   }
 
-  it('decodes an arbitrary key to a CID or throws a DecodeError', () => {
-    fc.assert(
+  it('decodes an arbitrary key to a CID or throws a DecodeError', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

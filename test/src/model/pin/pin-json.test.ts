@@ -1,5 +1,5 @@
 import { peerIdFromString } from '@libp2p/peer-id'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import { stringifyGo } from '../../../../src/base/encoding/go/json.ts'
@@ -96,7 +96,7 @@ describe('pin JSON', () => {
     })
   })
 
-  it('round-trips arbitrary pin options', () => {
+  it('round-trips arbitrary pin options', async () => {
     const peers = [
       '12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5',
       '12D3KooWJWoaqZhDaoEFshF7Rh1bpY9ohihFhzcW6d69Lr2NASuq'
@@ -111,7 +111,7 @@ describe('pin JSON', () => {
       replicationFactorMin: fc.integer({ min: -1, max: 9 }),
       replicationFactorMax: fc.integer({ min: -1, max: 9 })
     })
-    fc.assert(fc.property(options, (values) => {
+    await fc.assert(fc.property(options, (values) => {
       const pin = { ...pinWith(cid, values), pinUpdate: cid, reference: undefined, timestamp: undefined }
       expect(pinFromJson(JSON.parse(text.decode(encodePinLine(pin))))).toEqual(pin)
     }))

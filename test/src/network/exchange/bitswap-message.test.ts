@@ -104,7 +104,7 @@ it('decodes at most 1024 wants from a message', () => {
 
 it('splits a stream into messages regardless of chunk boundaries', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 6 }),
       fc.integer({ min: 1, max: 50 }),
       async (sent, size) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import * as digest from 'multiformats/hashes/digest'
 import { expect, it } from 'vitest'
@@ -42,7 +42,7 @@ const join = (parts: readonly Uint8Array[]): Uint8Array => Uint8Array.from(parts
 
 it('round-trips requests regardless of chunk boundaries', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ want: aWant, cids: fc.array(aCid, { maxLength: 10 }) }), { maxLength: 5 }),
       fc.array(fc.nat({ max: 50 })),
       async (requests, sizes) => {
@@ -58,7 +58,7 @@ it('round-trips requests regardless of chunk boundaries', async () => {
 
 it('round-trips responses regardless of chunk boundaries', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(aResponse, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (responses, sizes) => {
+    fc.property(fc.array(aResponse, { maxLength: 8 }), fc.array(fc.nat({ max: 50 })), async (responses, sizes) => {
       const bodies = await collect(
         framesOf(each(cut(join(responses.flatMap(responseParts)), sizes)), maxResponseLength)
       )

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeIntroduction, encodeIntroduction, encodeName, maxRequest } from '../../../../src/network/join/welcome.ts'
 import { testCid } from '../../../contract/values.ts'
@@ -18,10 +18,12 @@ test('a request fits its limit, and omits the heads if there are too many', () =
   expect(decodeIntroduction(request(1001)).heads).toBeUndefined()
 })
 
-test('decodes any bytes to a bounded name without control characters', () => {
+test('decodes any bytes to a bounded name without control characters', async () => {
   const requests = fc.oneof(
     fc.uint8Array(),
     fc.string({ size: 'large' }).map((text) => new TextEncoder().encode(`${text}\nheads ${text}`))
   )
-  fc.assert(fc.property(requests, (bytes) => /^\P{Cc}{0,256}$/u.test(decodeIntroduction(bytes).name)), { seed: 1 })
+  await fc.assert(fc.property(requests, (bytes) => /^\P{Cc}{0,256}$/u.test(decodeIntroduction(bytes).name)), {
+    seed: 1
+  })
 })

@@ -69,10 +69,10 @@ describe('join links', () => {
     expect(decodeJoinLink(fragmentOf({ ...valid, i: name }))?.inviter).toBe(shown)
   })
 
-  it('keeps a link short and readable by earlier releases, whatever the name of the inviter', () => {
+  it('keeps a link short and readable by earlier releases, whatever the name of the inviter', async () => {
     const without = encodeJoinFragment({ ...link, inviter: undefined })
     const names = fc.array(fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('\uFFFD', '\uD800', '"}', '\\')))
-    fc.assert(fc.property(names, (parts) => {
+    await fc.assert(fc.property(names, (parts) => {
       const fragment = encodeJoinFragment({ ...link, inviter: parts.join('') })
       expect(fragment.length - without.length).toBeLessThan(96)
       expect(plain(decodeAs030(fragment))).toEqual(plain(decodeAs030(without)))
@@ -176,7 +176,7 @@ describe('join links', () => {
     )
   })
 
-  it('throws only InvalidJoinLinkError for arbitrary input', () => {
+  it('throws only InvalidJoinLinkError for arbitrary input', async () => {
     const expectDecodedOrRejected = (text: string): void => {
       try {
         decodeJoinLink(text)
@@ -184,13 +184,13 @@ describe('join links', () => {
         expect(error).toBeInstanceOf(InvalidJoinLinkError)
       }
     }
-    fc.assert(fc.property(fc.string({ maxLength: 300 }), (text) => {
+    await fc.assert(fc.property(fc.string({ maxLength: 300 }), (text) => {
       expectDecodedOrRejected(`join=${text}`)
     }))
-    fc.assert(fc.property(fc.jsonValue(), (value) => {
+    await fc.assert(fc.property(fc.jsonValue(), (value) => {
       expectDecodedOrRejected(fragmentOf(value))
     }))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           v: fc.constant(1),

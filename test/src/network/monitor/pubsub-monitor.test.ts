@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { encodeMetric } from '../../../../src/network/monitor/metric-codec.ts'
 import { MetricStore } from '../../../../src/network/monitor/metric-store.ts'
@@ -21,7 +21,7 @@ describe('pubsub monitor', () => {
     await network.connectAll()
     const good = encodeMetric(testMetric('ping', testPeer(1), { value: '{}' }))
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uint8Array({ maxLength: 200 }),
         fc.nat(good.length - 1),
         fc.nat(255),
@@ -130,11 +130,11 @@ describe('metric store', () => {
     )
   })
 
-  it('stays within the per-peer limit and keeps the latest value of each name', () => {
+  it('stays within the per-peer limit and keeps the latest value of each name', async () => {
     const additions = fc.array(fc.record({ name: fc.constantFrom('a', 'b', 'c', 'd'), length: fc.nat(40) }), {
       maxLength: 200
     })
-    fc.assert(fc.property(additions, (list) => {
+    await fc.assert(fc.property(additions, (list) => {
       const store = new MetricStore({ lengthPerPeer: 100, valueLength: 40 })
       const expected = new Map<string, string>()
       for (const [index, { name, length }] of list.entries()) {

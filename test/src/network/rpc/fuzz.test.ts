@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { expect, it } from 'vitest'
 import { callHeader, methodSchemas } from '../../../../src/network/rpc/method-schemas.ts'
@@ -59,7 +59,7 @@ it('the server responds to arbitrary bytes or closes the stream, and keeps servi
     { patient: true, network: { chunkSize: [1, 64] } }
   )
   await fc.assert(
-    fc.asyncProperty(input, fc.constantFrom('close', 'reset'), async (bytes, end) => {
+    fc.property(input, fc.constantFrom('close', 'reset'), async (bytes, end) => {
       const stream = await served.caller.openStream(served.callee.peerId, rpcProtocol)
       await stream.write(bytes).catch(() => {})
       if (end === 'reset') stream.abort(new Error('fuzz'))
@@ -81,7 +81,7 @@ it('the client turns arbitrary response bytes into a value or a typed error', as
     }).catch(() => {})
   })
   await fc.assert(
-    fc.asyncProperty(fc.oneof(fc.uint8Array({ maxLength: 100 }), corrupted(responses)), async (bytes) => {
+    fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), corrupted(responses)), async (bytes) => {
       response = bytes
       const outcomes = await Promise.allSettled([
         pair.client.call(pair.callee.peerId, 'Cluster.ID', {}),

@@ -1,5 +1,5 @@
 /** Tests the backpressure between libp2p streams and gossipsub, and the limits on gossipsub's caches. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {
   boundMessageCache,
@@ -108,7 +108,7 @@ function flood (lengths: readonly number[]) {
 it('reads many frames of any size and speed intact and in order, with bounded buffering', async () => {
   const length = fc.oneof(fc.nat(200), fc.nat(20_000), fc.nat(megabyte))
   await fc.assert(
-    fc.asyncProperty(fc.array(length, { maxLength: 40 }), fc.nat(3), async (lengths, slow) => {
+    fc.property(fc.array(length, { maxLength: 40 }), fc.nat(3), async (lengths, slow) => {
       const { stream, send, frames, state } = flood(lengths)
       const intake = new Intake(stream)
       queueMicrotask(send)

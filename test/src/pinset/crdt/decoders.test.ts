@@ -1,6 +1,6 @@
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { describe, expect, it } from 'vitest'
@@ -103,7 +103,7 @@ describe('delta decoding', () => {
     expect([tombstones, priority]).toEqual([[{ key: '/ABC', id: '/DEF' }], 3])
   })
 
-  it('round-trips arbitrary deltas', () => {
+  it('round-trips arbitrary deltas', async () => {
     const name = fc.string({ unit: fc.constantFrom('A', 'Z', '2', '7'), minLength: 1, maxLength: 60 }).map((text) =>
       `/${text}`
     )
@@ -112,7 +112,7 @@ describe('delta decoding', () => {
       tombstones: fc.array(fc.record({ key: name, id: name }), { maxLength: 20 }),
       priority: fc.nat()
     })
-    fc.assert(fc.property(delta, (value) => {
+    await fc.assert(fc.property(delta, (value) => {
       expect(decodeDelta(encodeDelta(value))).toEqual(value)
     }))
   })

@@ -1,5 +1,5 @@
 /** Tests the search in the pinset, in the store and through the API. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../../src/api/client.ts'
@@ -26,13 +26,13 @@ it('finds a version by its name, but not by the text that all versions have', ()
   expect(['diary', 'pinswarm', 'size'].filter((text) => finds(text, versionPin({ name: 'Diary' })))).toEqual(['diary'])
 })
 
-it('never rejects a matching line without parsing it', () => {
+it('never rejects a matching line without parsing it', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'aAéÉ=\\"<& :\n\x7f'.split('')), maxLength: 4 })
   const property = fc.property(text, text, text, text, (name, key, value, search) => {
     const pin = testPin(1, { name, metadata: { [`k${key}`]: value } })
     expect(finds(search, pin)).toBe(hasWords(searchWords(search), pin))
   })
-  fc.assert(property, { seed: 1, numRuns: 2000 })
+  await fc.assert(property, { seed: 1, numRuns: 2000 })
 })
 
 it('pages the results through the API, and fails if the peer ignores the search', async () => {

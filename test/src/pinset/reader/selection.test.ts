@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/component.ts'
@@ -101,7 +101,7 @@ const filter = fc.record({
 describe('filtered pinset listings', () => {
   it('return the same pins as filtering the whole list, also when paginated', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         pins,
         fc.array(filter, { minLength: 1, maxLength: 8 }),
         fc.integer({ min: 1, max: 9 }),

@@ -34,7 +34,7 @@ it('finds the same bytes in any layout, and notices any difference', async () =>
     preserveMode: fc.boolean()
   })
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 400, size: 'max' }), options, fc.nat(), async (bytes, given, at) => {
+    fc.property(fc.uint8Array({ maxLength: 400, size: 'max' }), options, fc.nat(), async (bytes, given, at) => {
       const { cid, blockGet } = await store(bytes, { ...given, rawLeaves: given.rawLeaves && !given.preserveMode })
       const flipped = bytes.map((byte, index) => index === at % bytes.length ? byte ^ 1 : byte)
       for (const local of [bytes, flipped, bytes.subarray(0, -1), Uint8Array.of(...bytes, 0)]) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { equals, fromHex, toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
@@ -211,8 +211,8 @@ describe('integers', () => {
   })
 })
 
-it('encodes large byte arrays without copying them, and produces the same bytes', () => {
-  fc.assert(
+it('encodes large byte arrays without copying them, and produces the same bytes', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(0, 1, 31, 16_383, 16_384, 70_000, 300_000),
       fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),

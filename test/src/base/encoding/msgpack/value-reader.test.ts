@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { describe, expect, it } from 'vitest'
 import * as m from '../../../../../src/base/encoding/msgpack/msgpack.ts'
@@ -30,7 +30,7 @@ describe('value reader', () => {
   it('returns only fully buffered values from ready()', async () => {
     const bytes = fromHex(golden.join(''))
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 8 }), async (sizes) => {
+      fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 8 }), async (sizes) => {
         const reader = new ValueReader(inPieces(bytes, sizes))
         const values: string[] = []
         for (

@@ -2,7 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import * as dagJson from '@ipld/dag-json'
 import * as dagPb from '@ipld/dag-pb'
 import { peerIdFromString } from '@libp2p/peer-id'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -71,7 +71,7 @@ it.each<Partial<AddOptions>>([{}, { rawLeaves: true }, { cidVersion: 1 }, { layo
     expect(node.size).toBe(200_000n)
     expect(concat(await collect(node.content()))).toEqual(bytes)
     await fc.assert(
-      fc.asyncProperty(fc.nat({ max: 200_000 }), fc.nat({ max: 3000 }), async (offset, length) => {
+      fc.property(fc.nat({ max: 200_000 }), fc.nat({ max: 3000 }), async (offset, length) => {
         const read = concat(await collect(node.content({ offset: BigInt(offset), length: BigInt(length) })))
         expect(read).toEqual(bytes.subarray(offset, offset + length))
       }),
@@ -169,7 +169,7 @@ it('rejects files whose declared sizes are wrong', async () => {
 
 it('throws no error other than DecodeError when decoding arbitrary bytes as a block', async () => {
   const { cid } = await rawBlock('any')
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 200 }),
       fc.constantFrom(dagPb.code, dagCbor.code, 0x0129, 0x55, 0x99),

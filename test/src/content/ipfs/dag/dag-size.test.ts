@@ -27,8 +27,8 @@ test('returns undefined if the root declares no valid size', () => {
   expect(dagSize(of(dagCbor.code), dagCbor.encode({ a: 1 }))).toBeUndefined()
 })
 
-test('returns a valid size or undefined for arbitrary bytes', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
+test('returns a valid size or undefined for arbitrary bytes', async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     const size = dagSize(of(dagPb.code), bytes)
     expect(size === undefined || (Number.isSafeInteger(size) && size >= bytes.length)).toBe(true)
   }))

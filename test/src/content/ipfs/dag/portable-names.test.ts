@@ -1,5 +1,5 @@
 /** Tests the conversion of stored names to names that a file system accepts. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FolderNames, isWindowsName, safeFileName } from '../../../../../src/content/ipfs/dag/portable-names.ts'
 import { storedName } from './stored-name.ts'
@@ -32,9 +32,9 @@ function substitutesOf (names: readonly string[], others: readonly string[] = []
   })
 }
 
-test('substitutes are valid, distinct from all other names, and independent of the order', () => {
+test('substitutes are valid, distinct from all other names, and independent of the order', async () => {
   const fold = (name: string): string => name.normalize().toLowerCase().replace(/[. ]+$/, '')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(storedName, fc.string({ unit: 'binary', minLength: 1 }))), (names) => {
       const first = substitutesOf(names)
       expect(substitutesOf(names.toReversed()).toSorted()).toEqual(first.toSorted())

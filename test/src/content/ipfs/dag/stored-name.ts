@@ -1,5 +1,5 @@
 /** Generates names that UnixFS can store, and that many file systems reject or confuse. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const pieces = [
   ...'aA. _:\\?*"<>|\n\x7f\u202e\u00fc'.split(''),

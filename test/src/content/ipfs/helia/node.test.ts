@@ -1,5 +1,5 @@
 import { unixfs } from '@helia/unixfs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Key } from 'interface-datastore'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -157,7 +157,7 @@ it('keeps the blocks of a pin whose record is damaged', async () => {
   await drain(helia.blockstore.putMany([leaf, root]))
   const damage = fc.oneof(fc.uint8Array(), fc.json().map((text) => new TextEncoder().encode(text)))
   await fc.assert(
-    fc.asyncProperty(damage, async (value) => {
+    fc.property(damage, async (value) => {
       await store.batch([{ type: 'put', key: `helia/pin/${root.cid}`, value }])
       await store.batch([{ type: 'put', key: 'helia/data//any', value }])
       await gcLater()

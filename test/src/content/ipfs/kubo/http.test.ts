@@ -1,5 +1,5 @@
 import { multiaddr } from '@multiformats/multiaddr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Clock } from '../../../../../src/base/component.ts'
 import { silentLogger } from '../../../../../src/base/component.ts'
@@ -345,7 +345,7 @@ it('throws only typed errors for arbitrary kubo responses', async () => {
     }
   }
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(
         fc.string(),
         fc.json(),

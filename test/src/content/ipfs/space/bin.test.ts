@@ -1,5 +1,5 @@
 import * as dagPb from '@ipld/dag-pb'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
 import { day } from '../../../../../src/content/ipfs/space/bin.ts'
 import { isPbLeaf } from '../../../../../src/model/blocks/block.ts'
@@ -179,10 +179,10 @@ it('erases only the chosen removals, and reports the blocks that other content u
   expect(await store.storage.size()).toBe(BigInt(2 * size))
 })
 
-it('recognizes a DAG-PB leaf by its first bytes, in either order of the fields', () => {
+it('recognizes a DAG-PB leaf by its first bytes, in either order of the fields', async () => {
   const isLeaf = (bytes: Uint8Array): boolean => isPbLeaf(bytes.subarray(0, 5), bytes.length)
   const link = dagPb.encode({ Links: [{ Hash: a.pin.cid }] })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(40_000), (length) => {
       const leaf = dagPb.encode({ Links: [], Data: new Uint8Array(length) })
       expect([leaf, Uint8Array.from([...leaf, ...link]), Uint8Array.from([...link, ...leaf])].map(isLeaf))

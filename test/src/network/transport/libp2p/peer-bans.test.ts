@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, onTestFinished } from 'vitest'
 import { TokenBucket } from '../../../../../src/base/async/token-bucket.ts'
 import { type Logger, stopAll } from '../../../../../src/base/component.ts'
@@ -72,9 +72,9 @@ it('limits the number of tracked peers and of log lines', () => {
   expect(lines.at(-1)?.at(-1)).toContain('9990 other bans')
 })
 
-it('a token bucket never grants more than its burst size plus its rate', () => {
+it('a token bucket never grants more than its burst size plus its rate', async () => {
   const steps = fc.array(fc.tuple(fc.nat(500), fc.integer({ min: 1, max: 20 })), { minLength: 1, maxLength: 100 })
-  fc.assert(fc.property(steps, (list) => {
+  await fc.assert(fc.property(steps, (list) => {
     let now = 0
     const bucket = new TokenBucket({ perSecond: 10, burst: 20 }, () => now)
     let given = 0

@@ -24,9 +24,9 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
     expect(base16.baseEncode(streamBy(kind).xor(new Uint8Array(64)))).toBe(vectors.pnet.xsalsa20_keystream_first_64_hex)
   })
 
-  it('produces the same keystream regardless of chunk sizes', () => {
+  it('produces the same keystream regardless of chunk sizes', async () => {
     const whole = new KeyStream(key, nonce, 0, null).xor(new Uint8Array(2000))
-    fc.assert(fc.property(fc.array(fc.integer({ min: 0, max: 200 }), { maxLength: 10 }), (sizes) => {
+    await fc.assert(fc.property(fc.array(fc.integer({ min: 0, max: 200 }), { maxLength: 10 }), (sizes) => {
       const stream = streamBy(kind)
       let position = 0
       for (const size of sizes) {
@@ -36,8 +36,8 @@ describe.each(['library', 'wasm'] as const)('keystream using %s', (kind) => {
     }))
   })
 
-  it('XORs a list of chunks as one buffer, and can write the result in place', () => {
-    fc.assert(
+  it('XORs a list of chunks as one buffer, and can write the result in place', async () => {
+    await fc.assert(
       fc.property(fc.nat(1000), fc.array(fc.uint8Array({ maxLength: 700 }), { maxLength: 6 }), (position, parts) => {
         const joined = Uint8Array.from(parts.flatMap((part) => [...part]))
         const expected = new KeyStream(key, nonce, position, null).xor(joined)

@@ -3,7 +3,7 @@
  */
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { KeyStream } from '../../../../../src/network/transport/pnet/key-stream.ts'
 import { pskProtector } from '../../../../../src/network/transport/pnet/psk.ts'
@@ -16,8 +16,8 @@ const nonce = new Uint8Array(24).fill(9)
 const enciphered = (by: Uint8Array, bytes = opening): Uint8Array => new KeyStream(by, nonce).xor(bytes)
 
 describe('SecretChoice', () => {
-  it('identifies the secret once the whole multistream header has arrived, however it is chunked', () => {
-    fc.assert(
+  it('identifies the secret once the whole multistream header has arrived, however it is chunked', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(older, old, next),
         fc.array(fc.integer({ min: 0, max: 7 }), { minLength: 1, maxLength: 60 }),
@@ -41,8 +41,8 @@ describe('SecretChoice', () => {
     )
   })
 
-  it('reports that no secret matches as soon as a received byte rules out all of them', () => {
-    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), (bytes) => {
+  it('reports that no secret matches as soon as a received byte rules out all of them', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), (bytes) => {
       const fits = [next, old].some((each) =>
         enciphered(each).subarray(0, bytes.length).every((byte, index) => byte === bytes[index])
       )

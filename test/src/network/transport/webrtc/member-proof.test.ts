@@ -1,7 +1,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
 import type { ProofComponents, ProofFrame } from '../../../../../src/network/transport/webrtc/member-proof.ts'
 import {
@@ -126,23 +126,23 @@ it('rejects an early or repeated proof, a changed nonce and too many frames', ()
   )
 })
 
-it('round-trips proof frames', () => {
+it('round-trips proof frames', async () => {
   const frame = fc.oneof(
     fc.record({ kind: fc.constantFrom('nonce', 'proof'), body: fc.uint8Array({ minLength: 32, maxLength: 32 }) }),
     fc.constant({ kind: 'refusal' as const })
   )
-  fc.assert(fc.property(frame, (given) => {
+  await fc.assert(fc.property(frame, (given) => {
     expect(decodeProofFrame(encodeProofFrame(given as ProofFrame))).toEqual(given)
   }))
 })
 
-it('throws only MemberProofError or DifferentSecretError for arbitrary sequences of frames', () => {
+it('throws only MemberProofError or DifferentSecretError for arbitrary sequences of frames', async () => {
   const body = fc.constantFrom(new Uint8Array(32), new Uint8Array(32).fill(1), new Uint8Array(32).fill(2))
   const frames = fc.array(
     fc.oneof(fc.record({ kind: fc.constantFrom('nonce', 'proof'), body }), fc.constant({ kind: 'refusal' })),
     { maxLength: 20 }
   )
-  fc.assert(fc.property(frames, fc.constantFrom(dialler, listener), (given, side) => {
+  await fc.assert(fc.property(frames, fc.constantFrom(dialler, listener), (given, side) => {
     const proof = side()
     try {
       for (const each of given) proof.receive(each as ProofFrame)

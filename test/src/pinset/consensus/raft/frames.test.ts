@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fromHex, toHex } from 'multiformats/bytes'
 import { expect, it } from 'vitest'
 import { concat } from '../../../../../src/base/encoding/bytes.ts'
@@ -102,14 +102,14 @@ it('writes nil before the allocations, so that Go does not overwrite those of th
   expect(readCommand(data.slice()).pin.allocations.map(String)).toEqual(allocations.map(String))
 })
 
-it('round-trips arbitrary append requests', () => {
+it('round-trips arbitrary append requests', async () => {
   const number = fc.nat({ max: 2 ** 48 })
   const content = fc.oneof<Array<fc.Arbitrary<EntryContent>>>(
     fc.uint8Array().map((data) => ({ kind: 'command', data })),
     fc.nat(5).map((count) => ({ kind: 'configuration', voters: testPeers(count).map(String) })),
     fc.constantFrom({ kind: 'noop' }, { kind: 'barrier' })
   )
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, number, fc.array(content), (index, term, commit, contents) => {
       const entries = contents.map((each, offset) => ({ index: index + offset + 1, term, ...each }))
       const frame = { kind: 'append', term, previous: { index, term }, entries, commit } as const

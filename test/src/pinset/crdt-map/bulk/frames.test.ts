@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { RangeSummary, SyncResponse } from '../../../../../src/pinset/crdt-map/bulk/frames.ts'
 import {
@@ -28,11 +28,11 @@ const responses: fc.Arbitrary<SyncResponse> = fc.oneof(
 )
 const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(4)
 
-it('round-trips sync requests and responses', () => {
-  fc.assert(fc.property(ranges, (list) => {
+it('round-trips sync requests and responses', async () => {
+  await fc.assert(fc.property(ranges, (list) => {
     expect(decodeSyncRequest(bodyOf(encodeSyncRequest(list)))).toEqual(list)
   }))
-  fc.assert(fc.property(responses, (response) => {
+  await fc.assert(fc.property(responses, (response) => {
     expect(decodeSyncResponse(bodyOf(encodeSyncResponse(response)))).toEqual(response)
   }))
 })

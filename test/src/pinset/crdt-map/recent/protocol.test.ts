@@ -1,5 +1,5 @@
 /** Tests the client and the server of recent blocks against each other, and against peers that break the rules. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../../../../src/base/component.ts'
 import { frame } from '../../../../../src/base/encoding/frames.ts'
@@ -71,13 +71,13 @@ async function openPair (handler?: (stream: ByteStream) => Promise<void>) {
 describe('the request for recent blocks', () => {
   const cids = cidsOf(chainOf(2 * maxNamed))
 
-  it('round-trips', () => {
+  it('round-trips', async () => {
     const requests = fc.record({
       heads: fc.shuffledSubarray(cids, { minLength: 1, maxLength: maxNamed }),
       have: fc.shuffledSubarray(cids, { maxLength: maxNamed }),
       height: fc.maxSafeNat()
     })
-    fc.assert(
+    await fc.assert(
       fc.property(requests, (request) => {
         const body = encodeRecentRequest(request).subarray(4)
         const { heads, have, height } = decodeRecentRequest(body)
@@ -88,12 +88,12 @@ describe('the request for recent blocks', () => {
     )
   })
 
-  it('is decoded within its limits, or rejected with DecodeError', () => {
+  it('is decoded within its limits, or rejected with DecodeError', async () => {
     const valid = encodeRecentRequest({ heads: cids.slice(0, maxNamed), have: cids.slice(maxNamed), height: 1 }).slice(
       4
     )
     const lengths = fc.oneof(fc.nat(valid.length), fc.nat(2 * maxNamed).map((named) => 10 + 32 * named))
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, fc.nat(9), fc.nat(255), (length, at, value) => {
         const body = valid.with(at, value).subarray(0, length)
         let request: RecentRequest
@@ -112,9 +112,9 @@ describe('the request for recent blocks', () => {
 })
 
 describe('the server of recent blocks', () => {
-  it('selects exactly the ancestors that the requester lacks, in any DAG and order of arrival', () => {
+  it('selects exactly the ancestors that the requester lacks, in any DAG and order of arrival', async () => {
     const picks = fc.array(fc.nat(), { maxLength: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(picks, { minLength: 1, maxLength: 30 }), picks, picks, (links, heads, have) => {
         const dag: DeltaBlock[] = []
         const pick = (numbers: readonly number[]) => [...new Set(numbers.flatMap((at) => dag[at % dag.length] ?? []))]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
@@ -392,7 +392,7 @@ describe('the store format', () => {
     expect([one.pinset.count(), (await collect(two.pinset.pins())).length]).toEqual([0, 2])
   })
 
-  it('round-trips records and elements, and throws only DecodeError for arbitrary bytes', () => {
+  it('round-trips records and elements, and throws only DecodeError for arbitrary bytes', async () => {
     const bytes = fc.uint8Array({ maxLength: 40 })
     const record = fc.record({
       winner: fc.oneof(
@@ -402,23 +402,23 @@ describe('the store format', () => {
       others: fc.nat(100_000),
       part: fc.option(fc.record({ tag: fc.nat(31), bytes }), { nil: undefined })
     })
-    fc.assert(fc.property(record, (value) => {
+    await fc.assert(fc.property(record, (value) => {
       const encoded = encodeRecord(value)
       expect(decodeRecord(encoded)).toEqual(value)
       expect(partOf(encoded)).toEqual(value.part?.bytes)
       expect(partOf(encoded, 0)).toBeUndefined()
     }))
-    fc.assert(fc.property(fc.nat(), bytes, (priority, value) => {
+    await fc.assert(fc.property(fc.nat(), bytes, (priority, value) => {
       expect(decodeElement('/A', encodeElement({ id: '/A', priority, value }))).toEqual({ id: '/A', priority, value })
     }))
-    fc.assert(fc.property(bytes, (damaged) => {
+    await fc.assert(fc.property(bytes, (damaged) => {
       try {
         decodeElement('/A', damaged)
       } catch (error) {
         expect(error).toMatchObject({ name: 'DecodeError' })
       }
     }))
-    fc.assert(fc.property(bytes, (damaged) => {
+    await fc.assert(fc.property(bytes, (damaged) => {
       try {
         decodeRecord(damaged)
       } catch (error) {

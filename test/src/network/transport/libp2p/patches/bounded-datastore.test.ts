@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Datastore, Key } from 'interface-datastore'
 import { expect, it } from 'vitest'
 import {
@@ -43,7 +43,7 @@ it('never exceeds its limits, and always keeps the latest entry', async () => {
     remove: fc.boolean()
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 200 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 200 }), async (steps) => {
       const { values, datastore } = open({ entries: 8, bytes: 60, entryBytes: 20 })
       for (const { kind, name, size, remove } of steps) {
         const key = new Key(`/${kind}/${name}`)
