@@ -2,7 +2,7 @@
 
 /** Library versions known to have these properties. A test checks that they match package.json. */
 export const testedVersions = {
-  '@libp2p/circuit-relay-v2': '4.2.13',
+  '@libp2p/circuit-relay-v2': '4.2.22',
   '@libp2p/gossipsub': '17.2.9',
   '@libp2p/tcp': '11.0.30',
   '@libp2p/webrtc': '6.0.33',
