@@ -112,19 +112,18 @@ export function errorText (error: unknown): string {
 }
 
 /**
- * The fields from which the error message of a thrown object is built. The object may be an event, because WebSocket,
- * WebRTC and IndexedDB report failures as events.
+ * The fields from which the error message of a thrown object is built. The object may be an event, because WebRTC
+ * and IndexedDB report failures as events.
  */
 interface Thrown {
   readonly message?: unknown
   readonly error?: unknown
   readonly type?: unknown
-  readonly target?: { readonly error?: unknown, readonly url?: unknown } | null
+  readonly target?: { readonly error?: unknown } | null
 }
 
 function objectText ({ message, type, target, error = target?.error }: Thrown): string {
   if (typeof message === 'string' && message !== '') return message
-  if (typeof target?.url === 'string') return `the connection to ${target.url} failed`
   if (error instanceof Error) return errorText(error)
   return typeof type === 'string' ? `unexpected ${type} event` : 'unknown error'
 }

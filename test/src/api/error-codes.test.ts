@@ -50,14 +50,14 @@ it('the status line of a failed stream has the code', async () => {
 it('describes events and other objects that are thrown', () => {
   const eventAt = (target: object): Event => Object.defineProperty(new Event('error'), 'target', { value: target })
   const thrown = [
-    new AggregateError([eventAt({ url: 'wss://peer.example/' })]),
+    new AggregateError([eventAt({ error: full })]),
     eventAt({ error: full }),
     asError(new Event('close')),
     { message: 'from another realm' },
     Object.create(null)
   ]
   expect(thrown.map(errorText)).toEqual([
-    'the connection to wss://peer.example/ failed',
+    'reworded',
     'reworded',
     'unexpected close event',
     'from another realm',

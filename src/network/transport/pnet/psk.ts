@@ -156,14 +156,6 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
 
   sendReset (error: Error): void {
     this.#raw.abort(error)
-    // Close the connection as well as aborting it, because a WebSocket rejects the close code that an abort uses and
-    // would stay open.
-    if (this.#raw instanceof AbstractMultiaddrConnection) {
-      const raw = this.#raw
-      withTimeout(systemClock, closeTimeout, {}, async (options) => {
-        await raw.sendClose(options)
-      }).catch(() => {})
-    }
   }
 
   async sendClose (options?: AbortOptions): Promise<void> {
