@@ -13,7 +13,7 @@ import {
   connectionMembers,
   supportManyConnections
 } from '../../../../src/network/transport/libp2p/patches/many-connections.ts'
-import { batchWindowUpdates, windowMembers } from '../../../../src/network/transport/libp2p/patches/yamux-window.ts'
+import { manageWindow, windowMembers } from '../../../../src/network/transport/libp2p/patches/yamux-window.ts'
 import { GossipPubSub, outboundMembers } from '../../../../src/network/transport/libp2p/pubsub.ts'
 import { testedVersions } from '../../../../src/network/transport/private-members.ts'
 import type { RelayReservationsComponents } from '../../../../src/network/transport/relay-reservations.ts'
@@ -69,11 +69,10 @@ it.each(relayMembers)('throws if the relay client lacks %s', (member) => {
 })
 
 it.each(windowMembers)('throws if a yamux stream lacks %s', (member) => {
-  expect(() =>
-    batchWindowUpdates(without(windowMembers, member) as unknown as Parameters<typeof batchWindowUpdates>[0], [])
-  ).toThrow(
-    named('@libp2p/yamux', member)
-  )
+  expect(() => manageWindow(without(windowMembers, member) as unknown as Parameters<typeof manageWindow>[0], []))
+    .toThrow(
+      named('@libp2p/yamux', member)
+    )
 })
 
 it.each(nodeMembers)('throws if libp2p lacks %s', (member) => {

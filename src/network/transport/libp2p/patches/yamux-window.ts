@@ -1,10 +1,6 @@
-/**
- * Makes yamux send a window update only once a share of the window is used. By default, @libp2p/yamux sends an update
- * for every frame. Most messages between peers are small, so those updates double the number of frames to encrypt and
- * send.
- */
+/** Adapts how yamux grows and renews the receive windows of streams, and adds the scheduler for sending. */
 import type { Connection } from '@libp2p/interface'
-import { yamux } from '@libp2p/yamux'
+import { type FrameHeader, yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'
 import { needMembers } from '../../private-members.ts'
 import type { ScheduledMuxer, ScheduledStream } from '../../stream-scheduler.ts'
@@ -23,17 +19,22 @@ const maxGranted = defaultStreamLimits.bytesPerPeer / 8
 const minRtt = 25
 /**
  * The share of a window of the maximum size that is used before an update is sent. The sender cannot use that share
- * again until then, so waiting for one half would halve the rate of a link with a long round-trip time.
+ * again until then, so the library's share of one half limits the rate of a link with a long round-trip time.
  */
 const largestStep = 1 / 8
+/** The type of a window update frame. The library does not export it. */
+const windowUpdate = 1
 
 interface Windowed {
   readonly state: StreamState
+  readonly streamId: number
+  readonly paused: boolean
   readonly recvWindow: number
-  readonly recvWindowCapacity: number
-  maxStreamWindowSize: number
+  recvWindowCapacity: number
+  readonly maxStreamWindowSize: number
   getRTT: () => number
   sendWindowUpdate: () => void
+  readonly sendFrame: (header: FrameHeader) => void
 }
 interface Internals extends ScheduledMuxer {
   readonly streams: readonly Windowed[]
@@ -43,11 +44,14 @@ interface Internals extends ScheduledMuxer {
 /** Private properties of yamux streams that this module uses. */
 export const windowMembers = [
   'state',
+  'streamId',
+  'paused',
   'recvWindow',
   'recvWindowCapacity',
   'maxStreamWindowSize',
   'getRTT',
-  'sendWindowUpdate'
+  'sendWindowUpdate',
+  'sendFrame'
 ] as const
 
 /** The monotonic time at which each muxer last received data. */
@@ -69,7 +73,7 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
     const scheduler = new StreamScheduler(inner, connection)
     inner._newStream = (...args) => {
       const stream = newStream(...args)
-      batchWindowUpdates(stream, inner.streams)
+      manageWindow(stream, inner.streams)
       scheduler.add(stream)
       return stream
     }
@@ -78,27 +82,26 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
   return factory
 }
 
-/**
- * Patches a yamux stream to send a window update only when half of its window is used, or `largestStep` of a window that
- * has reached its maximum size. `all` holds all streams of the same connection.
- */
-export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]): Windowed {
+/** Patches how a yamux stream grows and renews its window. `all` holds all streams of the same connection. */
+export function manageWindow (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
   const send = stream.sendWindowUpdate.bind(stream)
   const { maxStreamWindowSize: largest, getRTT } = stream
-  // With -1, the window does not grow, so a stream that was closed right after it opened sends no update.
-  stream.getRTT = () => stream.state === StreamState.Established ? Math.max(minRtt, getRTT()) : -1
+  // The library asks for the round-trip time just before it decides whether to double the window. -1 prevents that.
+  stream.getRTT = () => {
+    const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
+    const mayGrow = stream.state === StreamState.Established && granted + stream.recvWindow <= maxGranted
+    return mayGrow ? Math.max(minRtt, getRTT()) : -1
+  }
   stream.sendWindowUpdate = () => {
-    // Skip window updates only on an established stream, because earlier updates carry the flags that open the stream.
-    if (stream.state === StreamState.Established) {
-      const used = stream.recvWindow - stream.recvWindowCapacity
-      if (used < stream.recvWindow * (stream.recvWindow < largest ? 1 / 2 : largestStep)) return
-      const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
-      // The library doubles a stream's window when it is used up quickly. Limit that growth, so that all windows
-      // together stay within `maxGranted`.
-      stream.maxStreamWindowSize = granted + stream.recvWindow > maxGranted ? stream.recvWindow : largest
+    const { state, paused, streamId, recvWindow, recvWindowCapacity } = stream
+    const used = recvWindow - recvWindowCapacity
+    // Until a stream is established, the library's updates also carry the flags that open it.
+    if (state !== StreamState.Established || paused || recvWindow < largest || used < largest * largestStep) {
+      return send()
     }
-    send()
+    stream.recvWindowCapacity = recvWindow
+    stream.sendFrame({ type: windowUpdate, flag: 0, streamID: streamId, length: used })
   }
   return stream
 }
