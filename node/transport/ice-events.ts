@@ -1,5 +1,5 @@
 /**
- * Works around a use-after-free in node-datachannel 0.33.4, which can crash the process when both sides of a connection
+ * Works around a use-after-free in node-datachannel 0.33.7, which can crash the process when both sides of a connection
  * close it at about the same time.
  *
  * A native thread that handles the remote side's close calls the connection's ICE state callback. `close()` frees that

@@ -9,7 +9,7 @@
 import { isPortInUse } from '../system/port-in-use.ts'
 import { extendListeners, type TransportFactory } from './extend-listeners.ts'
 
-export interface StunServer {
+interface StunServer {
   readonly close: () => Promise<void>
   readonly address: () => { readonly address: string, readonly port: number }
 }
@@ -84,7 +84,7 @@ function reuseSockets (listener: DirectListener): void {
       server: socket.server.then(
         (server) => ({ address: server.address, close: async () => release(socket, server) }),
         (cause: unknown) => {
-          // The library never removes the entry of a socket that failed to open. Hide it, so that a retry can succeed.
+          // The library removes only its own entries if their socket fails. Hide this one, so that a retry can succeed.
           mux.port = -1
           throw cause
         }

@@ -19,6 +19,7 @@ import { asError, errorText } from '../../src/base/component.ts'
 import { isWebRtc, isWebRtcDirect } from '../../src/network/transport/addresses.ts'
 import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
 import type { DirectCertificate, webRtcTransports } from '../../src/network/transport/webrtc/webrtc.ts'
+import { limitHandshakes } from './handshake-limits.ts'
 import { lastingListener } from './lasting-listener.ts'
 import { addonFailure } from './webrtc-addon.ts'
 
@@ -144,14 +145,7 @@ async function library (): Promise<{ readonly webRtcTransports: typeof webRtcTra
   if (failure !== undefined) throw new Error(failure)
   const { replaceIceEvents } = await import('./ice-events.ts')
   replaceIceEvents()
-  const { webRtcTransports: create } = await import('../../src/network/transport/webrtc/webrtc.ts')
-  const { directListener } = await import('./direct-listener.ts')
-  return {
-    webRtcTransports: (options) => {
-      const [webRtc, direct] = create(options)
-      return [webRtc, directListener(direct)]
-    }
-  }
+  return await import('../../src/network/transport/webrtc/webrtc.ts')
 }
 
 /**
@@ -175,7 +169,7 @@ export function lazyWebRtc (
     (components) =>
       new LazyTransport(components, {
         name: '@libp2p/webrtc-direct',
-        load: async () => lastingListener((await transports())[1]),
+        load: async () => lastingListener(limitHandshakes((await transports())[1])),
         supports: isWebRtcDirect,
         listen,
         log

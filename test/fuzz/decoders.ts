@@ -104,7 +104,6 @@ import { decodeMetric, encodeMetric } from '../../src/network/monitor/metric-cod
 import { decodePingValue, encodePingValue } from '../../src/network/monitor/ping-value.ts'
 import { readReport } from '../../src/network/rpc/gc-report.ts'
 import { methodSchemas } from '../../src/network/rpc/method-schemas.ts'
-import { clientCredentials, version1, version2 } from '../../src/network/transport/webrtc/direct-credentials.ts'
 import { decodeProofFrame, encodeProofFrame } from '../../src/network/transport/webrtc/member-proof.ts'
 import {
   decodeSyncRequest,
@@ -912,10 +911,6 @@ export const decoders: readonly Decoder[] = [
     decode: decodeProposal,
     encode: encodeProposal
   },
-  ofText('stun-username', [], [`${version2}${'a'.repeat(22)}:user`, `${version1}abcde:${version1}abcde`], (text) => {
-    const [server = '', client = ''] = text.split(':')
-    return clientCredentials(server, client)
-  }),
   {
     name: 'name-record',
     errors: [],

@@ -1,7 +1,7 @@
 /** Detects that the browser may be the reason why a tab cannot connect over `/webrtc-direct`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isWebRtcDirect } from '../../src/network/transport/addresses.ts'
-import { hasResponded, usesVersion2 } from './direct-dialer.ts'
+import { hasResponded } from './direct-dialer.ts'
 
 /**
  * Returns true if a page depends on the `/webrtc-direct` addresses of a join link. On an HTTPS page, plain
@@ -15,11 +15,35 @@ export function dependsOnWebRtcDirect (addresses: readonly Multiaddr[], isHttps:
 }
 
 /**
+ * Returns true if the browser does not let a page choose its own ICE credentials, as version 1 of WebRTC Direct does.
+ * `@libp2p/webrtc` then dials with version 2, which servers before 0.7.0 ignore.
+ */
+async function needsVersion2 (): Promise<boolean> {
+  const credential = 'libp2p+webrtc+v1/'.padEnd(49, '0')
+  let connection: RTCPeerConnection | undefined
+  try {
+    // With this policy and no TURN server, the browser gathers no candidates and sends no packets.
+    connection = new RTCPeerConnection({ iceTransportPolicy: 'relay' })
+    connection.createDataChannel('')
+    const { sdp = '' } = await connection.createOffer()
+    await connection.setLocalDescription({
+      type: 'offer',
+      sdp: sdp.replaceAll(/^(a=ice-(?:ufrag|pwd):).*/gm, `$1${credential}`)
+    })
+    return connection.localDescription?.sdp.includes(credential) === false
+  } catch (error) {
+    return error instanceof Error && error.name === 'InvalidModificationError'
+  } finally {
+    connection?.close()
+  }
+}
+
+/**
  * Returns true if this page depends on `/webrtc-direct` to reach these addresses, and the browser either has no WebRTC,
  * or needs version 2 and has had no response. A server without version 2 is as silent as one that is offline.
  */
 export async function isBlockedByBrowser (addresses: readonly Multiaddr[]): Promise<boolean> {
   if (!dependsOnWebRtcDirect(addresses, globalThis.location.protocol === 'https:')) return false
   if (typeof RTCPeerConnection === 'undefined') return true
-  return await usesVersion2() && navigator.onLine && !addresses.some(hasResponded)
+  return navigator.onLine && !addresses.some(hasResponded) && await needsVersion2()
 }

@@ -5,7 +5,7 @@ export const testedVersions = {
   '@libp2p/circuit-relay-v2': '4.2.22',
   '@libp2p/gossipsub': '17.2.9',
   '@libp2p/tcp': '11.0.37',
-  '@libp2p/webrtc': '6.0.33',
+  '@libp2p/webrtc': '8.0.6',
   '@libp2p/websockets': '10.1.31',
   '@libp2p/yamux': '8.0.16',
   libp2p: '3.6.2'

@@ -8,16 +8,16 @@ import { createHmac, randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { maxHandshakes } from '../../../node/transport/direct-listener.ts'
+import { maxHandshakes } from '../../../node/transport/handshake-limits.ts'
 import { nodeTransports } from '../../../node/transport/node-transports.ts'
 import { silentLogger } from '../../../src/base/component.ts'
 import { createLibp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
-import { clientCredentials, version1, version2 } from '../../../src/network/transport/webrtc/direct-credentials.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { secret, webRtcDirectListen } from './network.ts'
 
 type Username = readonly [server: string, client: string]
 
+const [version1, version2] = ['libp2p+webrtc+v1/', 'libp2p+webrtc+v2/']
 const [usernameType, integrityType] = [6, 8]
 
 function attribute (type: number, value: Buffer): Buffer {
@@ -105,20 +105,12 @@ function usernames (seed: number, count: number): Username[] {
   })
 }
 
-it.each([1, 2, 3])('accepts only known versions with valid credentials for both sides (seed %i)', (seed) => {
-  const isValid = (text: string, min: number): boolean =>
-    text.length >= min && text.length <= 256 && text.split('').every((each) => iceCharacters.includes(each))
-  const versions = new Set<string>()
-  for (const [server, ufrag] of usernames(seed, 5000)) {
-    const prefix = server.slice(0, version1.length)
-    const password = prefix === version2 ? server.slice(prefix.length) : server
-    const isKnown = prefix === version2 || prefix === version1 && ufrag === server
-    const isAccepted = isKnown && isValid(server, 22) && isValid(ufrag, 4) && isValid(password, 22)
-    expect(clientCredentials(server, ufrag), `${server}:${ufrag}`).toEqual(isAccepted ? { ufrag, password } : undefined)
-    if (isAccepted) versions.add(prefix)
-  }
-  expect(versions).toEqual(new Set([version1, version2]))
-})
+/** Returns true if a username has a known version, and credentials for both sides that RFC 8839 allows. */
+function isValid ([server, client]: Username): boolean {
+  const fits = (text: string, min: number): boolean => text.length >= min && /^[A-Za-z0-9+/]{0,256}$/.test(text)
+  if (server.startsWith(version1)) return fits(server, 22) && fits(client, 22)
+  return server.startsWith(version2) && fits(server, version2.length + 22) && fits(client, 4)
+}
 
 it('gives the addon the credentials of both versions, at their shortest and longest', async () => {
   const port = await startServer()
@@ -141,7 +133,7 @@ const numbered = (index: number): Username => [version2 + String(index).padStart
 it('drops invalid requests, and still serves the next client (seed 4)', async () => {
   const port = await startServer()
   const stranger = await openClient(port)
-  const invalid = usernames(4, 600).filter((username) => clientCredentials(...username) === undefined)
+  const invalid = usernames(4, 600).filter((username) => !isValid(username))
   for (let batch = 0; invalid.length > 0; batch++) {
     for (const username of invalid.splice(0, 30)) await stranger.send(username)
     await handshake(await openClient(port), numbered(batch))

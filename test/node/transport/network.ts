@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { directListener } from '../../../node/transport/direct-listener.ts'
+import { limitHandshakes } from '../../../node/transport/handshake-limits.ts'
 import { replaceIceEvents } from '../../../node/transport/ice-events.ts'
 import { lastingListener } from '../../../node/transport/lasting-listener.ts'
 import type { NodeTransportOptions } from '../../../node/transport/node-transports.ts'
@@ -52,7 +52,7 @@ export async function newMember (
   return await createLibp2pTransport(
     {
       ...others,
-      transports: [...transports.slice(0, -1), lastingListener(directListener(direct))],
+      transports: [...transports.slice(0, -1), lastingListener(limitHandshakes(direct))],
       privateKey: await generateKeyPair('Ed25519'),
       logger
     },

@@ -4,7 +4,7 @@
  */
 import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
 import { expect, it } from 'vitest'
-import { directListener, directMembers } from '../../../node/transport/direct-listener.ts'
+import { handshakeMembers, limitHandshakes } from '../../../node/transport/handshake-limits.ts'
 import { lastingListener, listenerMembers } from '../../../node/transport/lasting-listener.ts'
 import { testedVersions } from '../../../src/network/transport/private-members.ts'
 
@@ -18,10 +18,7 @@ it.each(listenerMembers)('throws if the webrtc-direct listener lacks %s', (membe
   )
 })
 
-it.each(directMembers)('throws if the webrtc-direct listener lacks %s, which version 2 needs', (member) => {
-  const others = directMembers.filter((name) => name !== member)
-    .map((name) => [name.replace(/\..*/, ''), { upgrader: {} }] as const)
-  const listener = Object.fromEntries(others) as unknown as Listener
-  const transport = directListener(() => ({ createListener: () => listener }) as unknown as Transport)({})
+it.each(handshakeMembers)('throws if the webrtc-direct listener lacks %s, which the limits need', (member) => {
+  const transport = limitHandshakes(() => ({ createListener: () => ({}) }) as unknown as Transport)({})
   expect(() => transport.createListener({ upgrader: {} as Upgrader })).toThrow(`@libp2p/webrtc is missing ${member},`)
 })
