@@ -335,7 +335,7 @@ class ServerPeer implements NodePeer {
 
   addEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
     if (type === 'connection:changed') return this.#events.addEventListener(type, listener)
-    this.#listeners.set(type, (this.#listeners.get(type) ?? new Set()).add(listener as (event: Event) => void))
+    this.#listeners.getOrInsert(type, new Set()).add(listener as (event: Event) => void)
     this.#running?.peer.addEventListener(type, listener)
   }
   removeEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {

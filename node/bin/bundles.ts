@@ -17,7 +17,7 @@ interface Bundles {
 /** Makes stack traces, and therefore log lines, cite the source files instead of the bundle. */
 function citeSources (bundle: string): void {
   const format = Error.prepareStackTrace.bind(Error)
-  const position = new RegExp(`${bundle.replaceAll(/\W/g, '\\$&')}:(\\d+):(\\d+)`, 'g')
+  const position = new RegExp(`${RegExp.escape(bundle)}:(\\d+):(\\d+)`, 'g')
   let find: ReturnType<typeof sourceFinder> | undefined
   const cite = (text: string, line: string, column: string): string => {
     try {

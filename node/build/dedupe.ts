@@ -9,11 +9,8 @@ export function dedupe (): Plugin {
   const versions = new Map<string, Promise<string>>()
   /** Maps `name@version` to the folder of the one copy that is bundled. */
   const chosen = new Map<string, string>()
-  const versionOf = async (folder: string): Promise<string> => {
-    const known = versions.get(folder) ?? readPackage(folder).then(({ version }) => version)
-    versions.set(folder, known)
-    return await known
-  }
+  const versionOf = async (folder: string): Promise<string> =>
+    await versions.getOrInsertComputed(folder, async () => (await readPackage(folder)).version)
   return {
     name: 'dedupe',
     enforce: 'pre',
@@ -24,8 +21,7 @@ export function dedupe (): Plugin {
       if (found === null || located === undefined) return found
       const { folder, name, file } = located
       const key = `${name}@${await versionOf(folder)}`
-      const first = chosen.get(key) ?? folder
-      chosen.set(key, first)
+      const first = chosen.getOrInsert(key, folder)
       return { ...found, id: `${first}/${file}`, ...pure.has(name) ? { moduleSideEffects: false } : {} }
     }
   }

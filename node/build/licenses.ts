@@ -17,7 +17,7 @@ export async function notice (packages: readonly Package[]): Promise<string> {
       files.map(async (file) => (await readFile(join(folder, file), 'utf8')).replaceAll('\r\n', '\n').trim())
     )
     for (const text of texts.length === 0 ? [`Licence: ${license}`] : texts) {
-      byText.set(text, (byText.get(text) ?? new Set()).add(`${name} ${version} (${license})`))
+      byText.getOrInsert(text, new Set()).add(`${name} ${version} (${license})`)
     }
   }
   return [...byText].map(([text, names]) => [...[...names].toSorted(), '', text].join('\n')).toSorted().join(

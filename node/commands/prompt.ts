@@ -18,9 +18,7 @@ export class Input {
   }
 
   static of (stream: Readable): Input {
-    const input = Input.#known.get(stream) ?? new Input(stream)
-    Input.#known.set(stream, input)
-    return input
+    return Input.#known.getOrInsertComputed(stream, () => new Input(stream))
   }
 
   /** Buffers the next chunk. Returns false at the end of the stream. */

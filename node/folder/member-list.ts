@@ -46,7 +46,7 @@ export async function readManagerKey (folder: Folder): Promise<PrivateKey | unde
 }
 
 export async function saveManagerKey (folder: Folder, key: PrivateKey): Promise<void> {
-  await writeDurable(folder.at('manager.key'), `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, 0o600)
+  await writeDurable(folder.at('manager.key'), `${privateKeyToProtobuf(key).toBase64()}\n`, 0o600)
 }
 
 /** Creates `manager.key` and its list unless they exist, and returns the value for `cluster.member_list_key`. */

@@ -142,9 +142,7 @@ export function tokensOf (folder: Folder, log: Logger): TokenSource {
   return {
     find: async (id) => {
       for (const file of filesOf(id)) {
-        const source = sources.get(file) ?? tokensIn(folder, file, log)
-        sources.set(file, source)
-        const record = await source.find(id)
+        const record = await sources.getOrInsertComputed(file, () => tokensIn(folder, file, log)).find(id)
         if (record !== undefined) return record
       }
       return undefined

@@ -48,9 +48,7 @@ function endToEnd (headers: HeaderList, dropped: readonly string[] = []): Header
 function grouped (headers: HeaderList): OutgoingHttpHeaders {
   const found = new Map<string, { readonly name: string, readonly values: string[] }>()
   for (const [name, value] of headers) {
-    const entry = found.get(name.toLowerCase()) ?? { name, values: [] }
-    entry.values.push(Buffer.from(value).toString('latin1'))
-    found.set(name.toLowerCase(), entry)
+    found.getOrInsert(name.toLowerCase(), { name, values: [] }).values.push(Buffer.from(value).toString('latin1'))
   }
   return Object.fromEntries(
     [...found.values()].map(({ name, values }) => [name, values.length === 1 ? values[0] : values])

@@ -12,9 +12,10 @@ const proxies = new Map<string, ProxyAgent>()
 const dispatcher = new Agent().compose((dispatch) => (options, handler) => {
   const proxy = options.origin === undefined ? undefined : proxyFor(new URL(options.origin), process.env)
   if (proxy === undefined) return dispatch(options, handler)
-  const agent = proxies.get(proxy.href)
-    ?? new ProxyAgent({ uri: proxy.href, requestTls: { ca: trustedCertificates() } })
-  proxies.set(proxy.href, agent)
+  const agent = proxies.getOrInsertComputed(
+    proxy.href,
+    (uri) => new ProxyAgent({ uri, requestTls: { ca: trustedCertificates() } })
+  )
   return agent.dispatch(options, handler)
 })
 

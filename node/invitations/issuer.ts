@@ -165,7 +165,7 @@ export class Issuer implements InvitationListener, Startable {
 
   async serve (connection: MultiaddrConnection, bytes: Uint8Array, remotePeer?: PeerId): Promise<void> {
     const { privateKey, log } = this.#components
-    const key = Buffer.from(bytes).toString('hex')
+    const key = bytes.toHex()
     if ([...this.#connections.values()].filter((each) => each === key).length >= maxConnections) return
     this.#connections.set(connection, key)
     const admit = async (peer: PeerId, introduction: Introduction): Promise<Welcome | Refusal> =>

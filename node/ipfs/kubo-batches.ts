@@ -57,8 +57,7 @@ export class KuboBatches {
     signal.throwIfAborted()
     const [origin] = /^[^/]+\/\/[^/]+/.exec(urls[0] ?? '') ?? []
     if (origin === undefined) return []
-    const idle = this.#idle.get(origin) ?? []
-    this.#idle.set(origin, idle)
+    const idle = this.#idle.getOrInsert(origin, [])
     const client = idle.pop() ?? this.#create(origin)
     try {
       const replies = urls.map(async (url) => await send(client, url.slice(origin.length), authorization))

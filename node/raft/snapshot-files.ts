@@ -56,20 +56,16 @@ export class SnapshotFolder implements SnapshotFiles {
 
   async read<T> (position: Position, use: (data: SnapshotData) => Promise<T>): Promise<T> {
     const path = join(this.#path, nameOf(position))
-    const file = await open(path).catch((cause: unknown) => {
+    await using file = await open(path).catch((cause: unknown) => {
       throw codeOf(cause) === 'ENOENT' ? new StoreError('damaged', `the snapshot ${path} is missing`, { cause }) : cause
     })
-    try {
-      const size = (await file.stat()).size - sumBytes
-      let sum = 0
-      for await (const chunk of chunksOf(file, size)) sum = crc32(chunk, sum)
-      if (size < 0 || (await file.read(Buffer.alloc(sumBytes), 0, sumBytes, size)).buffer.readUInt32BE() !== sum) {
-        throw new StoreError('damaged', `checksum mismatch in snapshot ${path}`)
-      }
-      return await use({ size, chunks: chunksOf(file, size) })
-    } finally {
-      await file.close()
+    const size = (await file.stat()).size - sumBytes
+    let sum = 0
+    for await (const chunk of chunksOf(file, size)) sum = crc32(chunk, sum)
+    if (size < 0 || (await file.read(Buffer.alloc(sumBytes), 0, sumBytes, size)).buffer.readUInt32BE() !== sum) {
+      throw new StoreError('damaged', `checksum mismatch in snapshot ${path}`)
     }
+    return await use({ size, chunks: chunksOf(file, size) })
   }
 
   async removeBefore (index: number): Promise<void> {

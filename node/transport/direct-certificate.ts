@@ -39,9 +39,7 @@ function decode (text: string, path: string): DirectCertificate {
 }
 
 const pemOf = (label: string, der: Uint8Array): string =>
-  `-----BEGIN ${label}-----\n${
-    (Buffer.from(der).toString('base64').match(/.{1,64}/g) ?? []).join('\n')
-  }\n-----END ${label}-----\n`
+  `-----BEGIN ${label}-----\n${(der.toBase64().match(/.{1,64}/g) ?? []).join('\n')}\n-----END ${label}-----\n`
 
 /** Encodes a DER value: tag, length and content. */
 function der (tag: number, ...contents: readonly Uint8Array[]): Uint8Array {

@@ -32,14 +32,7 @@ const keys = new WeakMap<Uint8Array, KeyObject>()
  * Returns a cached KeyObject for the key. This is safe because the library keeps one array per key and never mutates
  * it.
  */
-function keyOf (bytes: Uint8Array): KeyObject {
-  let key = keys.get(bytes)
-  if (key === undefined) {
-    key = createSecretKey(bytes)
-    keys.set(bytes, key)
-  }
-  return key
-}
+const keyOf = (bytes: Uint8Array): KeyObject => keys.getOrInsertComputed(bytes, createSecretKey)
 
 const partsOf = (bytes: Bytes): Iterable<Uint8Array> => bytes instanceof Uint8Array ? [bytes] : bytes
 

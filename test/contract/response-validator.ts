@@ -64,9 +64,8 @@ const specificity = (template: string): number => template.split('/').filter((pa
 const patternOf = (template: string): RegExp =>
   new RegExp(
     `^${
-      template.split('/').map((part) =>
-        part === '{path}' ? '.+' : part.startsWith('{') ? '[^/]+' : part.replaceAll('.', '\\.')
-      ).join('/')
+      template.split('/').map((part) => part === '{path}' ? '.+' : part.startsWith('{') ? '[^/]+' : RegExp.escape(part))
+        .join('/')
     }$`
   )
 

@@ -52,9 +52,7 @@ export function entryAfter (previous: Entry | undefined, block: Block, isDamaged
 export const encodeIndex = (entries: readonly Entry[]): Uint8Array =>
   gzipSync(
     entries.map((entry) =>
-      `${Buffer.from(entry.cid.bytes).toString('hex')} ${entry.size} ${Number(entry.hasLinks)} ${
-        Number(entry.isDamaged)
-      }\n`
+      `${entry.cid.bytes.toHex()} ${entry.size} ${Number(entry.hasLinks)} ${Number(entry.isDamaged)}\n`
     ).join('')
   )
 

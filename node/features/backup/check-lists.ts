@@ -50,9 +50,7 @@ export async function checkLists (
   async function checkFile (file: BackupFile | undefined): Promise<IncompleteFile | undefined> {
     const loss = file && await check.lossOf(file)
     if (file === undefined || loss === undefined) return undefined
-    const found = incomplete.get(contentKey(file)) ?? { ...file, loss, lists: [], wasCopied: false }
-    incomplete.set(contentKey(file), found)
-    return found
+    return incomplete.getOrInsert(contentKey(file), { ...file, loss, lists: [], wasCopied: false })
   }
   /**
    * Caches the check result for each line, by the line's hash. Most lines repeat in every list, and decoding is slow.

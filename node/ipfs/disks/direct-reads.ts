@@ -16,12 +16,8 @@ async function readDirectly (path: string): Promise<void> {
   // Direct I/O needs aligned memory, and V8 allocates whole pages for a resizable buffer.
   const buffer = new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }))
   try {
-    const file = await open(path, constants.O_RDONLY | constants.O_DIRECT)
-    try {
-      await file.read(buffer, 0, length, 0)
-    } finally {
-      await file.close()
-    }
+    await using file = await open(path, constants.O_RDONLY | constants.O_DIRECT)
+    await file.read(buffer, 0, length, 0)
   } catch (error) {
     if (codeOf(error) !== 'EINVAL') throw error
   }

@@ -89,10 +89,8 @@ export class BlockFolder {
   }
 
   async #createSubfolder (folder: string): Promise<void> {
-    const creating = this.#created.get(folder) ?? mkdir(folder, { recursive: true })
-    this.#created.set(folder, creating)
     try {
-      await creating
+      await this.#created.getOrInsertComputed(folder, () => mkdir(folder, { recursive: true }))
     } catch (error) {
       this.#created.delete(folder)
       throw error

@@ -121,7 +121,7 @@ export class IpnsKeeper implements Startable {
     const newest = await newestSigned(address, kept === undefined ? found : [kept.bytes, ...found])
     if (newest === undefined) throw new Error('the DHT has no valid record. Check the address in gateway.ipns')
     if (kept === undefined || !equals(kept.bytes, newest.bytes)) {
-      const json = keptJson.encode({ record: Buffer.from(newest.bytes).toString('base64'), seen: clock.now() })
+      const json = keptJson.encode({ record: newest.bytes.toBase64(), seen: clock.now() })
       const value = new TextEncoder().encode(stringifyGo(json))
       await store.batch([{ type: 'put', key: storeKey(address), value }], options)
     }

@@ -272,7 +272,7 @@ export class IpnsSigner implements Startable {
     const bytes = marshalIPNSRecord(
       await createIPNSRecordWithExpiration(key, path, sequence, expiry, { ttlNs: ttl * 1e6, v1Compatible: true })
     )
-    const record = Buffer.from(bytes).toString('base64')
+    const record = bytes.toBase64()
     await ring.update(addressOfKey(key), (binding) => binding && { ...binding, record })
     return bytes
   }

@@ -31,8 +31,7 @@ export class DiskLocks {
    * WrongDiskError. Throws WrongDiskError if another process holds the lock.
    */
   async check (folder: string, check: () => Promise<void>): Promise<void> {
-    const lock = this.#locks.get(folder) ?? this.#createLock(folder)
-    this.#locks.set(folder, lock)
+    const lock = this.#locks.getOrInsertComputed(folder, () => this.#createLock(folder))
     await check().catch(async (error: unknown) => {
       if (error instanceof WrongDiskError) await lock.release()
       throw error

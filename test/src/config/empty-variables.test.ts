@@ -74,7 +74,7 @@ test('empty list and map variables clear the value and warn that it differs from
     expect(written, variable).toEqual(withValue(before.written, key.split('.'), value))
     expect(warnings.filter((text) => !before.warnings.includes(text)), variable).toEqual([
       expect.stringMatching(
-        new RegExp(`^${key.replaceAll('.', '\\.')} is .*, because the variable is set, but empty.*\\(${variable}\\)$`)
+        new RegExp(`^${RegExp.escape(key)} is .*, because the variable is set, but empty.*\\(${variable}\\)$`)
       )
     ])
   }

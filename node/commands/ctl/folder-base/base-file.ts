@@ -51,11 +51,8 @@ export function withoutChecksum (stored: string): string | undefined {
 export function encodeBase ({ name, folder, merges, recipients, entries }: BaseContent): string {
   const positions = new Map<string, number>()
   const versions: Array<readonly [string, number]> = []
-  const positionOf = ({ author, number }: VersionMark): number => {
-    const position = positions.get(`${number} ${author}`) ?? versions.push([author, number]) - 1
-    positions.set(`${number} ${author}`, position)
-    return position
-  }
+  const positionOf = ({ author, number }: VersionMark): number =>
+    positions.getOrInsertComputed(`${number} ${author}`, () => versions.push([author, number]) - 1)
   const lines = Array.from(
     entries,
     ([path, { isFolder, cid = '', digest = '', localCid = '', version }]) =>

@@ -20,9 +20,7 @@ export async function usesUploadToken (
   name: string
 ): Promise<boolean> {
   if (backup !== undefined || !name.startsWith('users/')) return false
-  const result = lacksRead.get(client) ?? client.version({ signal }).then(() => false, isForbidden)
-  lacksRead.set(client, result)
-  return await result
+  return await lacksRead.getOrInsertComputed(client, () => client.version({ signal }).then(() => false, isForbidden))
 }
 
 /**

@@ -42,10 +42,10 @@ export class StoredPaths {
 
   /** Returns the entries of the folder at a normalized path, or undefined if there is no such folder. */
   async folderAt (path: string): Entries {
-    const entries = this.#folders.get(path)
-      ?? this.cidAt(path).then(async (cid) => cid && await this.#tree.entriesOf(cid))
-    this.#folders.set(path, entries)
-    return await entries
+    return await this.#folders.getOrInsertComputed(path, async () => {
+      const cid = await this.cidAt(path)
+      return cid && await this.#tree.entriesOf(cid)
+    })
   }
 
   /**

@@ -34,7 +34,7 @@ function without (paths: readonly string[], missing: string): Record<string, unk
 const log = silentLogger.forComponent('test')
 const named = (library: keyof typeof testedVersions, member: string): RegExp =>
   new RegExp(
-    `^${library} is missing ${member.replace('.', '\\.')}, .*${testedVersions[library].replaceAll('.', '\\.')}`
+    `^${library} is missing ${RegExp.escape(member)}, .*${RegExp.escape(testedVersions[library])}`
   )
 
 it.each(guardedMembers)('GossipGuard throws if gossipsub lacks %s', (member) => {

@@ -64,7 +64,7 @@ export async function extractKey (bytes: Uint8Array): Promise<PrivateKey> {
 }
 
 /** Encodes the key anew, so that nothing else of its file is sent. */
-const fieldsOf = (key: PrivateKey): KeyFields => ({ key: Buffer.from(privateKeyToProtobuf(key)).toString('base64') })
+const fieldsOf = (key: PrivateKey): KeyFields => ({ key: privateKeyToProtobuf(key).toBase64() })
 
 /** Returns the request fields for a key file, for the base64 text of a key, or for an address. */
 export async function keyFields (given: string): Promise<KeyFields> {

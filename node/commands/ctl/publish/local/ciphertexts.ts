@@ -78,7 +78,7 @@ export async function findCiphertexts (
   for (const [path, { digest }] of entries) {
     if (digest === undefined) continue
     sizes.add(Number.parseInt(digest))
-    if (!files.has(path)) missing.set(digest, missing.get(digest) ?? []).get(digest)?.push(path)
+    if (!files.has(path)) missing.getOrInsert(digest, []).push(path)
   }
 
   /** Returns the path under which the base has the bytes of a file. */
