@@ -9,7 +9,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { lastRelease } from './releases.ts'
+import { releases } from './releases.ts'
 
 /** Returns the path of a program on PATH, or undefined. */
 export const onPath = (name: string): string | undefined =>
@@ -70,7 +70,7 @@ const prerequisites = {
     remedy: 'install Firefox (Debian packages it as firefox-esr) and put it on PATH, or set FIREFOX_PATH'
   },
   history: {
-    isMet: () => spawnSync('git', ['cat-file', '-e', lastRelease.commit], { cwd: import.meta.dirname }).status === 0,
+    isMet: () => spawnSync('git', ['cat-file', '-e', releases['0.6.0']], { cwd: import.meta.dirname }).status === 0,
     remedy: 'run the tests in a git clone with the full history (`git fetch --unshallow`)'
   },
   age: { isMet: () => installed('age', 'age-keygen'), remedy: 'install age (Debian packages it) and put it on PATH' },

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { ensureBuilt, programFolder } from './built.ts'
 import { outputOf } from './in-process.ts'
 import { freePort } from './ports.ts'
+import { nodeFor } from './releases.ts'
 
 ensureBuilt()
 
@@ -55,7 +56,8 @@ export async function run (
     readonly programs?: string | undefined
   } = {}
 ): Promise<Output> {
-  const child = spawn(process.execPath, [programPath(name, options.programs), ...args], {
+  const program = programPath(name, options.programs)
+  const child = spawn(nodeFor(program), [program, ...args], {
     env: { ...process.env, XDG_CACHE_HOME: cacheFolder, XDG_STATE_HOME: cacheFolder, ...options.env },
     cwd: options.cwd
   })
@@ -83,7 +85,7 @@ export async function runOnTerminal (
   } = {}
 ): Promise<{ readonly code: number | null, readonly shown: string }> {
   // Without `exec`, Ctrl-C would kill the shell, and its exit code would be reported instead of the program's.
-  const command = `stty cols 80; exec '${process.execPath}' '${program}' ${line}`
+  const command = `stty cols 80; exec '${nodeFor(program)}' '${program}' ${line}`
   const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
   let shown = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -184,10 +186,11 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
       const headers: Record<string, string> = credentials === undefined
         ? {}
         : { Authorization: `Basic ${btoa(credentials)}` }
+      const program = settings.program ?? programPath('ipfs-cluster-service')
       const [command, ...words] = [
         ...settings.launcher ?? [],
-        process.execPath,
-        settings.program ?? programPath('ipfs-cluster-service'),
+        nodeFor(program),
+        program,
         'daemon',
         ...args
       ]

@@ -1,8 +1,10 @@
 /** The command line of `npm run bench`. See docs/reference/performance.md. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { benchCrowd } from '../crowd/bench.ts'
+import { buildRelease, isRelease, lastRelease } from '../releases.ts'
 import { benchBrowser } from './browser/main.ts'
 import { costLines } from './components/costs.ts'
 import { raftLines } from './components/raft.ts'
@@ -47,7 +49,8 @@ Load:
 Servers:
   --built                 run pinswarm from dist/ instead of the sources
   --program FILE          run another build of ipfs-cluster-service
-  --baseline FILE         add a column for a second build; with --no-go, the ratios compare the two builds
+  --baseline FILE         add a column for a second build, or for a release such as ${lastRelease} on its own Node.js;
+                          with --no-go, the ratios compare the two builds
   --no-go                 leave out Go and kubo
   --url NAME=URL          include a running server; --pid NAME=PID adds its CPU time and memory
   --only-urls             measure only these servers
@@ -63,7 +66,7 @@ Other benchmarks:
   --rewards                                  audits and settlement; writes 10 GiB
   --costs                                    signatures, hashes, fsync and round trips on this machine
 
-Tabs and idle servers, compared with the last release and with Go (needs root):
+Tabs and idle servers, compared with 0.6.0 and with Go (needs root):
   --light [--only tab,visit,server] [--no-release] [--no-go]
   --pins N,N              sizes of the pinset for a first visit (20000)
   --batch N               pins per change in those pinsets (1)
@@ -75,7 +78,7 @@ Tabs and idle servers, compared with the last release and with Go (needs root):
 Real peers among many simulated members:
   --crowd [--members 20,200,2000] [--program FILE] [--profile FOLDER] [--no-go]
   --only NAMES            a selection of idle, scenario, pins and nights (idle,scenario)
-  --release               run the real pinswarm peers from the last release
+  --release               run the real pinswarm peers from 0.6.0
   --from-hub              every member fetches changes of the pinset from the hub; implied by --release
   --seconds N             duration of the idle measurement (120), or of the steady pins (60)
   --rate N                pins a second (10), or uploads a second in the run with nights (2)
@@ -161,7 +164,10 @@ async function servers (raw: RawOptions): Promise<void> {
       ending ??= closeAll()
     })
   }
-  const options = serverBenchOptions(raw)
+  const { baseline = '' } = raw
+  const options = serverBenchOptions(
+    isRelease(baseline) ? { ...raw, baseline: join(await buildRelease(baseline), 'ipfs-cluster-service.js') } : raw
+  )
   if (values.profile !== undefined) await mkdir(values.profile, { recursive: true })
   const { results, memory, failures } = await benchServers(options, interrupt.signal)
   await ending

@@ -7,7 +7,7 @@ import { profileLines } from '../bench/process/profile.ts'
 import { count } from '../bench/servers/options.ts'
 import { goProgram } from '../prerequisites.ts'
 import { programPath } from '../processes.ts'
-import { buildLastRelease } from '../releases.ts'
+import { buildRelease } from '../releases.ts'
 import { type ClusterSettings, type CrowdCluster, untilListed, withCluster } from './cluster.ts'
 import { type IdleResult, measureIdle } from './idle.ts'
 import { neighborCount } from './members/options.ts'
@@ -194,7 +194,7 @@ export async function benchCrowd (flags: CrowdFlags): Promise<boolean> {
   if (flags.release && flags.program !== undefined) throw new Error('--release and --program exclude each other')
   const sizes = flags.members.split(',').map(Number)
   if (!sizes.every((size) => Number.isInteger(size) && size >= 20)) throw new Error('--members takes numbers from 20')
-  const program = flags.release ? programPath('ipfs-cluster-service', await buildLastRelease()) : flags.program
+  const program = flags.release ? programPath('ipfs-cluster-service', await buildRelease('0.6.0')) : flags.program
   const interrupt = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort())
   const hasGo = !flags['no-go'] && goProgram('ipfs-cluster-service') !== undefined

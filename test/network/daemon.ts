@@ -8,6 +8,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { programPath } from '../processes.ts'
+import { nodeFor } from '../releases.ts'
 import type { Host } from './host.ts'
 import type { Internet } from './internet.ts'
 import { eventually } from './schedule.ts'
@@ -50,9 +51,14 @@ export class Daemon {
     return this.#process !== undefined
   }
 
+  #commandLine ([name, ...args]: Command): [string, ...string[]] {
+    const program = programPath(name, this.programs)
+    return [nodeFor(program), program, ...args]
+  }
+
   /** Runs one of the project's programs as this daemon's user, and returns its standard output. */
-  async run ([program, ...args]: Command): Promise<string> {
-    return await this.host.run([process.execPath, programPath(program, this.programs), ...args], this.#env)
+  async run (command: Command): Promise<string> {
+    return await this.host.run(this.#commandLine(command), this.#env)
   }
 
   async service (...args: readonly string[]): Promise<string> {
@@ -69,9 +75,9 @@ export class Daemon {
   }
 
   /** Runs a command that starts the daemon, without waiting for it to be ready. */
-  async launchCommand ([program, ...args]: Command): Promise<void> {
+  async launchCommand (command: Command): Promise<void> {
     await this.#internet.assertClosed()
-    const child = this.host.spawn([process.execPath, programPath(program, this.programs), ...args], this.#env)
+    const child = this.host.spawn(this.#commandLine(command), this.#env)
     this.#process = child
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {

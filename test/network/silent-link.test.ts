@@ -1,8 +1,8 @@
-/** Drops the packets of single links in a cluster of this version, the last release, a Go peer and a resting tab. */
+/** Drops the packets of single links in a cluster of this version, 0.6.0, a Go peer and a resting tab. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { has, needs } from '../prerequisites.ts'
-import { buildLastRelease } from '../releases.ts'
+import { buildRelease } from '../releases.ts'
 import { Cluster } from './cluster.ts'
 import { startGoOwner } from './community/go-owner.ts'
 import type { Host } from './host.ts'
@@ -46,7 +46,7 @@ describe.runIf(has(...prerequisites))(`a link that silently drops packets${needs
     const first = await cluster.startFirst(one.host)
     await cluster.join(two.host, first)
     const released = cluster.daemon(old.host)
-    released.programs = await buildLastRelease()
+    released.programs = await buildRelease('0.6.0')
     await released.start('join', await first.invitation())
     const { cluster: { secret } } = JSON.parse(await first.file('service.json')) as { cluster: { secret: string } }
     await startGoOwner(internet, go.host, secret, `/ip4/${one.ip4}/tcp/9096/p2p/${await first.peerId()}`)

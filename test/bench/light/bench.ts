@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { needBrowser } from '../../browser.ts'
 import { inNamespace } from '../../namespace.ts'
 import { has } from '../../prerequisites.ts'
-import { buildLastRelease, lastRelease } from '../../releases.ts'
+import { buildRelease } from '../../releases.ts'
 import { count } from '../servers/options.ts'
 import { storedPinset } from './pinsets.ts'
 import type { LightSettings } from './rows.ts'
@@ -37,7 +37,7 @@ async function prepare (flags: LightFlags): Promise<LightSettings> {
   const visits = []
   for (const pins of sizes) visits.push({ pins, pinset: await storedPinset(pins, count('batch', flags.batch)) })
   return {
-    release: flags['no-release'] ? undefined : { title: lastRelease.version, dist: dirname(await buildLastRelease()) },
+    release: flags['no-release'] ? undefined : { title: '0.6.0', dist: dirname(await buildRelease('0.6.0')) },
     hasGo: !flags['no-go'] && has('go'),
     chromium: rows.some((name) => name !== 'server') ? needBrowser({ prefersShell: true }) : '',
     servers,

@@ -6,7 +6,7 @@ import { type Cluster, type Metered, type Scope, startCluster } from './cluster.
 import { openTab, publishName, type Tab, type TabKind } from './tab.ts'
 
 export interface LightSettings {
-  /** The `dist` folder of the last release, unless it is left out. */
+  /** The `dist` folder of 0.6.0, unless it is left out. */
   readonly release?: { readonly title: string, readonly dist: string } | undefined
   readonly hasGo: boolean
   /** The path of Chromium. */

@@ -5,6 +5,7 @@ import { createGoPeer, newSecret } from '../../interop/programs.ts'
 import type { MockKuboProcess } from '../../kubo/mock-process.ts'
 import { startMockKuboProcess } from '../../kubo/mock-process.ts'
 import { createPeerProcess, programPath } from '../../processes.ts'
+import { nodeFor } from '../../releases.ts'
 import { fillStore } from '../components/sync.ts'
 import { call } from '../load/load.ts'
 import { profiling } from '../process/profile.ts'
@@ -112,7 +113,7 @@ export const pinswarmKind = (program?: string): ServerKind => ({
     if (opening.unbatched !== undefined) await fillStore(join(peer.folder, 'leveldb'), opening.unbatched, 1)
     if (opening.imported !== undefined && standIn !== undefined) {
       const run = (...args: string[]): unknown =>
-        execFileSync(process.execPath, [program ?? sourceProgram, ...args], {
+        execFileSync(nodeFor(program ?? sourceProgram), [program ?? sourceProgram, ...args], {
           env: { ...process.env, ...peer.env },
           stdio: 'pipe'
         })

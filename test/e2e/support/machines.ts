@@ -11,6 +11,7 @@ import { candidatesAt } from '../../candidates.ts'
 import { outputOf } from '../../in-process.ts'
 import { freePort } from '../../ports.ts'
 import { end, programPath, run, runOnTerminal } from '../../processes.ts'
+import { nodeFor } from '../../releases.ts'
 
 const loopback = '/ip4/127.0.0.1/tcp/'
 
@@ -62,7 +63,8 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
     address: async () => `${loopback}${swarm}/p2p/${await id()}`,
     secret: async () => (await read<{ cluster: { secret: string } }>('service.json')).cluster.secret,
     start: async (...args: readonly string[]): Promise<void> => {
-      const child = daemon = spawn(process.execPath, [programPath('pinswarm', programs), ...args], {
+      const program = programPath('pinswarm', programs)
+      const child = daemon = spawn(nodeFor(program), [program, ...args], {
         env: { ...process.env, ...env }
       })
       child.stdin.end()

@@ -5,7 +5,7 @@ import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/jo
 import { chromiumWithoutVersion1 } from '../../launch-options.ts'
 import { needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
-import { buildLastRelease } from '../../releases.ts'
+import { buildRelease } from '../../releases.ts'
 import { expectAccessible, expectInside, isLive } from '../support/dashboard.ts'
 import { direct, invitationOf } from '../support/direct-versions.ts'
 import type { Cluster } from '../support/fixtures.ts'
@@ -15,7 +15,7 @@ test.use({ launchOptions: chromiumWithoutVersion1 })
 test.skip(needs('history') !== '', 'needs the history of the repository')
 test.beforeAll(async () => {
   test.setTimeout(600_000)
-  await buildLastRelease()
+  await buildRelease('0.6.0')
 })
 
 const udp = '/ip4/127.0.0.1/udp/0/webrtc-direct'
@@ -25,7 +25,7 @@ const upgrade = /^WebRtcDirectUnsupportedError: .*Upgrade the server to pinswarm
 const oldServer = async (cluster: Cluster, listen = `/ip4/127.0.0.1/tcp/0/ws,${udp}`): Promise<PeerProcess> =>
   await cluster.peer('old', {
     env: { CLUSTER_LISTENMULTIADDRESS: listen },
-    program: joinPath(await buildLastRelease(), 'ipfs-cluster-service.js')
+    program: joinPath(await buildRelease('0.6.0'), 'ipfs-cluster-service.js')
   })
 
 test('a tab continues with the next address', async ({ browser, cluster, tabs }) => {

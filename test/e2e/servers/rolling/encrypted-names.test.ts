@@ -1,4 +1,4 @@
-/** Tests what a server of the last release does with an encrypted name, and what clients refuse to send through it. */
+/** Tests what a server of 0.6.0 does with an encrypted name, and what clients refuse to send through it. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
@@ -10,15 +10,15 @@ import { programFolder } from '../../../built.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { temporaryFolder } from '../../../node/temporary-folder.ts'
 import { has, needs } from '../../../prerequisites.ts'
-import { buildLastRelease, lastRelease } from '../../../releases.ts'
+import { buildRelease } from '../../../releases.ts'
 import { Machines } from '../../support/machines.ts'
 import { eventually } from '../../support/servers.ts'
 
 const name = 'users/ana/taxes'
 const secret = 'the plaintext of a private file. '.repeat(2000)
 
-describe.runIf(has('history'))(`a server of ${lastRelease.version}${needs('history')}`, () => {
-  beforeAll(async () => void await buildLastRelease(), 1_200_000)
+describe.runIf(has('history'))(`a server of 0.6.0${needs('history')}`, () => {
+  beforeAll(async () => void await buildRelease('0.6.0'), 1_200_000)
 
   test('stores and backs up an encrypted name, but cannot edit, read or count it', { timeout: 600_000 }, async (t) => {
     const [machines, work] = [new Machines(), await temporaryFolder()]
@@ -33,7 +33,7 @@ describe.runIf(has('history'))(`a server of ${lastRelease.version}${needs('histo
       CLUSTER_CREDENTIALS: 'admin:password'
     }
     const [old, current] = [await machines.create('old', variables), await machines.create('current', variables)]
-    old.install(await buildLastRelease())
+    old.install(await buildRelease('0.6.0'))
     await old.start()
     await current.start('join', (await old.invite()).trim())
     await eventually(async () => expect([await old.servers(), await current.servers()]).toEqual([2, 2]))

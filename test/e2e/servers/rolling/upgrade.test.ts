@@ -9,7 +9,7 @@ import { ownVersion } from '../../../../src/base/version.ts'
 import { timingFor } from '../../../../src/cluster/holders/timing.ts'
 import { programFolder } from '../../../built.ts'
 import { has, needs } from '../../../prerequisites.ts'
-import { buildLastRelease, lastRelease } from '../../../releases.ts'
+import { buildRelease, lastRelease } from '../../../releases.ts'
 import { Machines } from '../../support/machines.ts'
 import { eventually } from '../../support/servers.ts'
 import { copiesOf } from '../../support/stored-bytes.ts'
@@ -22,7 +22,7 @@ async function startCluster (machines: Machines, consensus: Consensus): Promise<
   const servers: Server[] = []
   for (const name of ['a', 'b', 'c']) {
     const [machine, inviter] = [await machines.create(`${consensus}-${name}`), servers[0]]
-    machine.install(await buildLastRelease())
+    machine.install(await buildRelease(lastRelease))
     if (inviter === undefined && consensus === 'raft') {
       await machine.pinswarm('service init --consensus raft --ipfs helia')
     }
@@ -102,22 +102,18 @@ async function upgradeCluster (consensus: Consensus, context: TestContext): Prom
     clients.isBusy = true
     await served()
   }
-  const outdated = new Set(servers)
   const upgrade = async (server: Server, reconciler: Server): Promise<void> => {
-    expect(await versionOf(server)).toContain(`pinswarm.${lastRelease.version}`)
+    expect(await versionOf(server)).toContain(`pinswarm.${lastRelease}`)
     await clients.detach(server)
     // An upload may be on its way to the server.
     clients.excused = servers
     await server.stop()
-    // 0.6.0 keeps choosing a stopped server if its last ping arrives after the connection has closed.
-    outdated.delete(server)
-    clients.excused = [...outdated]
+    clients.excused = []
     await Promise.all([scanned(reconciler, [server]), served()])
     server.install(programFolder)
     await server.start()
     expect(await versionOf(server)).toContain(`pinswarm.${ownVersion}`)
     await connected()
-    clients.excused = []
     clients.attach(server)
     await Promise.all([scanned(first), served()])
     for (const each of servers) await expectOriginalAllocations(each, [...clients.files])
@@ -150,8 +146,8 @@ async function upgradeCluster (consensus: Consensus, context: TestContext): Prom
   }))
 }
 
-describe.runIf(has('history'))(`a rolling upgrade from ${lastRelease.version}${needs('history')}`, () => {
-  beforeAll(async () => void await buildLastRelease(), 1_200_000)
+describe.runIf(has('history'))(`a rolling upgrade from ${lastRelease}${needs('history')}`, () => {
+  beforeAll(async () => void await buildRelease(lastRelease), 1_200_000)
   test.concurrent.for(['crdt', 'raft'] as const)(
     'loses nothing, and makes no needless copy, with %s',
     { timeout: 2_400_000 },
