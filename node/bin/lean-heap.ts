@@ -5,22 +5,17 @@
  * Tighter limits than these would slow uploads. Outside V8, glibc gives each thread its own heap (an arena). LevelDB's
  * buffers are allocated on one thread and freed on another, which fragments the arenas.
  */
+import { acceptedFlags } from '../system/v8-flags.ts'
 import { startupFlags } from './exit-deadlock.ts'
 
 /** Flag for the size of the young generation, in MiB. Can only be set at process start. */
 const youngLimit = '--max-semi-space-size'
 /**
- * V8 flag that counts buffers as part of the heap. Without the flag, V8 runs a full garbage collection after every 64
- * MB of buffer allocations, even short-lived ones. An upload allocates that much for every 15 MiB of data. V8 rejects
- * unknown flags, so the flag is only passed to tested Node.js versions.
+ * V8 flags that reduce full garbage collections during transfers. The first counts buffers as part of the heap. Without
+ * it, V8 runs a full collection after every 64 MB of buffer allocations, even short-lived ones, and an upload allocates
+ * that much for every 15 MiB of data. The second raises the initial heap limit to make room for those buffers.
  */
-const countBuffers = '--external-memory-accounted-in-global-limit'
-/**
- * V8 flags that reduce full garbage collections during transfers. The first triggers a minor collection after 32 MiB of
- * new buffers, when most blocks are already written; `youngLimit` overrides its other effect. The second raises the
- * initial heap limit to make room for those buffers.
- */
-const collectBuffers = ['--scavenger-max-new-space-capacity-mb=16', '--initial-old-space-size=96']
+const bufferFlags = ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=96']
 /**
  * Environment variable that limits the number of glibc's arenas (per-thread heaps). Other C libraries ignore it. The
  * peer's threads allocate so little memory that sharing an arena does not slow them down.
@@ -41,12 +36,14 @@ export function leanHeap (percent = 100, { isSmall = false } = {}): void {
   if (process.platform === 'win32') return
   const chosen = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ')
   if (/--(?:max|min)[-_]semi[-_]space[-_]size/.test(chosen)) return
-  const flags = [
+  const flags = acceptedFlags([
     `${youngLimit}=${isSmall ? 8 : 16}`,
     `--heap-growing-percent=${percent}`,
     ...startupFlags,
-    ...!isSmall && process.versions.node.startsWith('24.') ? [countBuffers, ...collectBuffers] : []
-  ]
+    ...isSmall ? [] : bufferFlags
+  ])
+  // That flag also marks a process that has been restarted, so without it the restarts would never end.
+  if (!flags.some((flag) => flag.startsWith(youngLimit))) return
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {
       [arenaLimit]: '2',

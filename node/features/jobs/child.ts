@@ -8,6 +8,7 @@ import { onAbort } from '../../../src/base/async/signals.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import { supervisedVariable } from '../../autostart/supervised.ts'
 import { packageFolder } from '../../package-folder.ts'
+import { acceptedFlags } from '../../system/v8-flags.ts'
 import { intervalVariable, type JobMessage, type Launch, type Run, runVariable, stopGrace } from './job.ts'
 
 /** The variables that a job may set. Others, such as NODE_OPTIONS, could make it run any code. */
@@ -59,7 +60,7 @@ export const childLauncher = (folder: string, options: ChildOptions = {}): Launc
   const { environment = process.env, script = installedScript(), grace = stopGrace } = options
   const { job, firstArgs = job.args, signal, onOutput, onMessage } = run
   if (!existsSync(script)) throw new Error(`${script} is missing. Jobs need a complete installation of pinswarm`)
-  const flags = job.kind === 'backup' ? backupFlags : []
+  const flags = job.kind === 'backup' ? acceptedFlags(backupFlags) : []
   const child = spawn(process.execPath, [...flags, script, '-c', folder, job.kind, ...firstArgs], {
     cwd: folder,
     env: { ...environmentOf(run, environment) },

@@ -8,7 +8,7 @@ const script = `
   leanHeap(30)
   console.log(JSON.stringify([process.pid, process.execArgv.filter((flag) => /^--(?:max-semi-space|heap-growing|external-memory)/.test(flag)), process.env.MALLOC_ARENA_MAX ?? null]))
 `
-const buffers = process.versions.node.startsWith('24.') ? ['--external-memory-accounted-in-global-limit'] : []
+const buffers = ['--external-memory-accounted-in-global-limit']
 const begin = (env: NodeJS.ProcessEnv): unknown => {
   const { pid, stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
     env: { PATH: process.env['PATH'], ...env },
