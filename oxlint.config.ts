@@ -60,7 +60,7 @@ const importRules = [
 const anySignal = {
   object: 'AbortSignal',
   property: 'any',
-  message: 'Node.js 22 never frees its result. Use src/base/async/signals.ts.'
+  message: 'Its result leaks while a listener remains on it. Use src/base/async/signals.ts.'
 }
 
 export default {

@@ -83,8 +83,10 @@ const prerequisites = {
     remedy: 'install buildah and debootstrap (Debian packages them)'
   },
   wine: {
-    isMet: () => process.arch === 'x64' && installed('wine', 'wineserver'),
-    remedy: 'install wine and wine64 (Debian packages them) on an x64 machine'
+    isMet: () =>
+      process.arch === 'x64' && installed('wine', 'wineserver')
+      && /^wine-\d\d/.test(String(spawnSync('wine', ['--version']).stdout)),
+    remedy: 'install Wine 10 or later (Debian 13 packages it as wine and wine64) on an x64 machine'
   },
   qemu: {
     isMet: () =>

@@ -8,12 +8,12 @@ import { fallbackNode, type Registration, type Service } from './registration.ts
 import { type ManagerComponents, outputOf, type ServiceManager } from './service-manager.ts'
 
 /**
- * Returns an action that runs Node.js without a window. Node.js 22 can abort if its console has no title, so it is given
- * one. The paths need no escapes, because a Windows path cannot contain a quotation mark.
+ * Returns an action that runs Node.js without a window. The paths need no escapes, because a Windows path cannot
+ * contain a quotation mark.
  */
 const action = (node: string, script: string, directory: string): string => `<Exec>
       <Command>%SystemRoot%\\System32\\conhost.exe</Command>
-      <Arguments>--headless ${escapeMarkup(`"${node}" --title=pinswarm "${script}" "${directory}"`)}</Arguments>
+      <Arguments>--headless ${escapeMarkup(`"${node}" "${script}" "${directory}"`)}</Arguments>
     </Exec>`
 
 /**

@@ -11,12 +11,12 @@ export const diskFree = async (folder: string): Promise<bigint | undefined> => (
 /** Like `diskFree`, but also returns the size of the disk. */
 export async function diskSpace (folder: string): Promise<{ free: bigint, total: bigint } | undefined> {
   try {
-    const stats = await statfs(folder.replace(/^~(?=$|[/\\])/, homedir()), { bigint: true })
-    const { bavail, blocks, files, ffree } = stats
-    // Blocks are counted in `frsize`, which Node.js 22 does not report. `bsize` is 256 times as large on virtiofs.
-    const blockSize = stats.frsize || stats.bsize
+    // Blocks are counted in `frsize`. `bsize` is 256 times as large on virtiofs.
+    const { bavail, blocks, files, ffree, frsize } = await statfs(folder.replace(/^~(?=$|[/\\])/, homedir()), {
+      bigint: true
+    })
     // File systems without a fixed number of inodes, such as btrfs, report a total of 0.
-    return { free: files > 0n && ffree === 0n ? 0n : bavail * blockSize, total: blocks * blockSize }
+    return { free: files > 0n && ffree === 0n ? 0n : bavail * frsize, total: blocks * frsize }
   } catch {
     return undefined
   }

@@ -15,10 +15,6 @@ export const windows: Setup = async (host, folder, tarball) => {
     // Keeps Wine from offering to download Mono and Gecko, and from creating menu entries.
     WINEDLLOVERRIDES: 'mscoree=;mshtml=;winemenubuilder.exe=',
     WINEPATH: 'C:\\nodejs',
-    // Wine's console has an empty title, on which this Node.js can abort at its start.
-    NODE_OPTIONS: '--title=node',
-    // The folder for the socket of the Wine server.
-    TMPDIR: folder,
     LANG: 'C.UTF-8'
   }
   await mkdir(env.WINEPREFIX)

@@ -1,8 +1,8 @@
 /**
  * Helpers for timeouts and abort signals. Most signals live as long as their component, so the helpers remove their
- * listeners and timers when the work ends. Prefer them to `AbortSignal.any`, which leaks about 2 KB on a long-lived
- * signal in Node 22 (nodejs/node#54614). Also prefer them to `AbortSignal.timeout`, which cannot use the injected
- * clock.
+ * listeners and timers when the work ends. Prefer them to `AbortSignal.any`, whose result a long-lived signal keeps
+ * in memory while a listener remains on it, as libraries often leave one. Also prefer them to `AbortSignal.timeout`,
+ * which cannot use the injected clock.
  */
 import { anySignal } from 'any-signal'
 import { raceSignal } from 'race-signal'

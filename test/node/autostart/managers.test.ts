@@ -152,7 +152,7 @@ describe('Task Scheduler', () => {
     expect(text).toContain('100% &lt;mine&gt; &amp; more')
     expect([...text.matchAll(/<Arguments>(.*)</g)].map(([, words]) => words)).toEqual(
       ['C:\\Program Files\\node.exe', 'node.exe'].map((node) =>
-        `--headless "${node}" --title=pinswarm "C:\\José &amp; co\\supervisor.js" "${service.directory}"`
+        `--headless "${node}" "C:\\José &amp; co\\supervisor.js" "${service.directory}"`
       )
     )
     expect(calls.slice(-2)).toEqual([
