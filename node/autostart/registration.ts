@@ -12,6 +12,7 @@ import { isObject } from '../../src/base/encoding/object-fields.ts'
 import type { Environment } from '../../src/config/config.ts'
 import { packageFolder } from '../package-folder.ts'
 import { codeOf, readIfExists, writeAtomic } from '../system/files.ts'
+import { logIn } from './bounded-log.ts'
 
 /** The names and paths that belong to the autostart of one configuration folder. */
 export interface Service {
@@ -45,7 +46,7 @@ export function servicesDirectory (environment: Environment, platform = process.
 export const serviceAt = (directory: string): Service => ({
   name: `pinswarm-${basename(directory)}`,
   directory,
-  log: join(directory, 'server.log')
+  log: logIn(directory)
 })
 
 /** Resolves the links in a path. The end of the path need not exist. */

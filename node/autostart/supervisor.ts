@@ -14,7 +14,7 @@ import { onAbort, pauseFor } from '../../src/base/async/signals.ts'
 import type { Clock } from '../../src/base/component.ts'
 import { isFolderLocked } from '../folder/lock.ts'
 import { fileVersion } from '../system/files.ts'
-import { appendLine } from './bounded-log.ts'
+import { appendLine, logEvent } from './bounded-log.ts'
 import { serveControl, stopTimeout, type SupervisorState } from './control.ts'
 import { readRegistration, type Service } from './registration.ts'
 import { parseStorageLine, type StorageState } from './storage-report.ts'
@@ -57,10 +57,6 @@ export async function supervise (components: SupervisorComponents, stop: AbortCo
   }
 }
 
-/** Adds a line of the supervisor itself to the log. */
-export const logEvent = ({ log }: Service, text: string): void =>
-  appendLine(log, `${new Date().toISOString()}\tautostart\t${text}`)
-
 class Supervisor {
   state: SupervisorState = { phase: 'starting' }
   readonly #components: SupervisorComponents
@@ -82,10 +78,10 @@ class Supervisor {
       failures = performance.now() - startedAt > longestDelay ? 1 : failures + 1
       const delay = backoffTime(failures, firstDelay, longestDelay)
       this.state = { phase: 'failing', reason }
-      logEvent(service, `the server has failed, and restarts in ${delay / 1000} s: ${reason}`)
+      logEvent(service.log, `the server has failed, and restarts in ${delay / 1000} s: ${reason}`)
       await pauseFor(clock, delay, this.#signal)
     }
-    logEvent(service, 'stopped')
+    logEvent(service.log, 'stopped')
   }
 
   /** Waits until the folder exists and no other process uses it. Returns false if the supervisor stops first. */
@@ -107,7 +103,7 @@ class Supervisor {
   }
 
   #waitFor (phase: 'folder-missing' | 'folder-in-use', text: string): void {
-    if (this.state.phase !== phase) logEvent(this.#components.service, text)
+    if (this.state.phase !== phase) logEvent(this.#components.service.log, text)
     this.state = { phase }
   }
 

@@ -1,7 +1,7 @@
 /**
- * Works around a deadlock in Node.js, which 26.15.1 still has (https://github.com/nodejs/node/issues/54918). `process.exit` waits for
- * V8's worker threads, while a worker that allocates compiled code waits for a garbage collection on the main thread.
- * Two compilers allocate code on worker threads: Sparkplug and Maglev.
+ * Works around a deadlock that Node.js 26.15.1 still has (https://github.com/nodejs/node/issues/54918). `process.exit`
+ * waits for V8's worker threads, while a worker that allocates compiled code waits for a garbage collection on the main
+ * thread. Two compilers allocate code on worker threads: Sparkplug and Maglev.
  */
 import { setFlagsFromString } from 'node:v8'
 

@@ -42,7 +42,7 @@ export function leanHeap (percent = 100, { isSmall = false } = {}): void {
     ...startupFlags,
     ...isSmall ? [] : bufferFlags
   ])
-  // That flag also marks a process that has been restarted, so without it the restarts would never end.
+  // `youngLimit` also marks a process that has been restarted, so without it the restarts would never end.
   if (!flags.some((flag) => flag.startsWith(youngLimit))) return
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {

@@ -4,5 +4,5 @@ export declare const requiredNode: string
 export declare function isSupportedNode (version: string): boolean
 /** Returns the cause and the remedy if the running Node.js is too old. */
 export declare function nodeVersionError (): string | undefined
-/** Prints an error and exits if the running Node.js is too old. Call this before loading any other code. */
-export declare function checkNode (): void
+/** If the running Node.js is too old, prints an error that ends with `advice`, and exits. */
+export declare function checkNode (advice?: string): void

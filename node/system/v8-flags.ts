@@ -1,4 +1,4 @@
-/** Keeps a flag that a later V8 has dropped from stopping a program: Node.js does not start with an unknown flag. */
+/** Filters out the flags that this V8 does not know, because Node.js would not start with them. */
 
 /** The version of V8 in Node.js 26, which accepts all flags that pinswarm passes. */
 const testedV8 = '14.6.'
@@ -12,7 +12,7 @@ function canStartWith (flags: readonly string[]): boolean {
     === 0
 }
 
-/** Returns those of the flags that this Node.js accepts. On an untested version of V8, it starts a process to find out. */
+/** Returns the flags that this Node.js accepts. On an untested version of V8, it starts a process to find out. */
 export function acceptedFlags (flags: readonly string[], v8 = process.versions.v8): readonly string[] {
   if (v8.startsWith(testedV8) || canStartWith(flags)) return flags
   return flags.reduce<string[]>((kept, flag) => canStartWith([...kept, flag]) ? [...kept, flag] : kept, [])

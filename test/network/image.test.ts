@@ -57,7 +57,7 @@ async function makeBaseImage (): Promise<void> {
   expect(process.versions.node.split('.')[0]).toBe(major)
   const npm = join(await realpath(onPath('npm') ?? 'npm'), '../..')
   await sh(`base=$($B from scratch); files=$($B mount $base)
-    debootstrap --variant=minbase ${suite} $files > /dev/null
+    debootstrap --variant=minbase --include=libatomic1 ${suite} $files > /dev/null
     chroot $files useradd --uid 1000 --create-home node
     cp '${process.execPath}' $files/usr/local/bin/node
     cp -rL '${npm}' $files/usr/local/lib/npm

@@ -1,9 +1,10 @@
 /** Runs the programs and the npm scripts on real versions of Node.js that are too old. */
 import { spawnSync } from 'node:child_process'
-import { mkdtempDisposable, readdir } from 'node:fs/promises'
+import { mkdtempDisposable, readdir, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { supervisedVariable } from '../../../node/autostart/supervised.ts'
 import { isSupportedNode, requiredNode } from '../../../node/system/node-version.mjs'
 import manifest from '../../../package.json' with { type: 'json' }
 import { nodeProgram } from '../../node-builds.ts'
@@ -22,7 +23,7 @@ describe.each(['20.20.2', '22.19.0', '24.21.0'])('on Node.js %s', (version) => {
   let node = ''
   beforeAll(async () => void (node = await nodeProgram(version)), 300_000)
   const message = (): string =>
-    `pinswarm needs Node.js 26.1 or later, but ${node} is version ${version}. Install Node.js 26 from https://nodejs.org`
+    `pinswarm needs Node.js 26.1 or later, but ${node} is version ${version}. Install the latest Node.js 26`
 
   /** Runs a command with an empty home folder, checks that it fails without writing there, and returns its stderr. */
   async function failureOf (command: string, ...args: readonly string[]): Promise<string> {
@@ -39,6 +40,14 @@ describe.each(['20.20.2', '22.19.0', '24.21.0'])('on Node.js %s', (version) => {
       expect.stringContaining(`error: ${message()}`),
       ''
     ])
+  })
+
+  it('the log of a service, and its server or job, also say to register the service again', async () => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'pinswarm-old-node-'))
+    await failureOf(node, programPath('supervisor'), directory.path)
+    const expected = new RegExp(`${RegExp.escape(message())}.* pinswarm autostart on\n$`)
+    expect(await readFile(join(directory.path, 'server.log'), 'utf8')).toMatch(expected)
+    expect(await failureOf('env', `${supervisedVariable}=1`, node, programPath('pinswarm'))).toMatch(expected)
   })
 
   // `npm ci` and `npm pack` run `prepare`.

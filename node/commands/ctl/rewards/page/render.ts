@@ -80,7 +80,7 @@ function steps ({ contact, packageUrl, invitation, hasSecret }: PageOptions): re
   const whom = contact === '' ? html`the community` : contactOf(contact)
   return [
     ...needed.length === 0 ? [] : [html`<li>Ask ${whom} for ${needed.join(' and ')}.</li>`],
-    html`<li>Install pinswarm. It needs Node.js 26 or later.
+    html`<li>Install pinswarm. It needs Node.js 26.1 or later.
 <pre>npm install --global ${packageUrl === '' ? './pinswarm-VERSION.tgz' : urlArgument(packageUrl)}</pre></li>`,
     html`<li>Join, and keep the command running. Replace ${invitation === '' && html`<code>INVITATION</code>, `}the size
 and <code>ADDRESS</code>, which is your payout address, such as <code>iban:…</code> or <code>eth:0x…</code>.
