@@ -173,7 +173,7 @@ test('aborting one request does not cancel the name lookup that it shares with o
 test('sends no request if the remote peer does not match the RSA peer ID in the address', async () => {
   const { address, peer, log } = await serve()
   const client = await clientOf(address.replace(peer, 'QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke'))
-  await expect(client.id()).rejects.toThrow(`but connected to ${peer}`)
+  await expect(client.id()).rejects.toThrow(`${peer} does not match`)
   expect(log).toEqual([])
 })
 

@@ -226,7 +226,7 @@ it.runIf(process.platform === 'linux')('reports the disk that a linked block fol
   onTestFinished(async () => await rm(blocks, { recursive: true }))
   const { admin, pinswarm } = await started({ CLUSTER_HELIA_STORAGEMAX: '900TB' }, blocks)
   const stats = await statfs(blocks)
-  expect((await admin.settings()).disk?.size).toBe(stats.blocks * stats.bsize)
+  expect((await admin.settings()).disk?.size).toBe(stats.blocks * stats.frsize)
   expect(await pinswarm('settings', 'show')).toContain('900 TB, but the disk allows only')
 })
 

@@ -29,7 +29,7 @@ function spyOnFs (name: 'open' | 'statfs') {
 }
 
 const setFreeSpace = (bytes: bigint) =>
-  spyOnFs('statfs').mockResolvedValue({ bavail: bytes, blocks: bytes, bsize: 1n, files: 0n } as unknown as StatsFs)
+  spyOnFs('statfs').mockResolvedValue({ bavail: bytes, blocks: bytes, frsize: 1n, files: 0n } as unknown as StatsFs)
 
 function diskLocks () {
   const warn = vi.fn<(...values: unknown[]) => void>()
