@@ -15,7 +15,8 @@ const files = (count: number, from = 0): Pin[] =>
 const versions = (name: string, count: number): Pin[] =>
   Array.from({ length: count }, (_, at) => versionPin({ name, number: 1000 * (at + 2) }))
 
-async function open (pins: readonly Pin[]) {
+/** With `isUndecided`, the tab reports that it is partial only after a listing has waited for a server. */
+async function open (pins: readonly Pin[], { isUndecided = false } = {}) {
   const session = new TestSession()
   session.mode = 'tab'
   const store = (added: readonly Pin[]): void =>
@@ -23,6 +24,11 @@ async function open (pins: readonly Pin[]) {
   store(pins)
   const state = { ...await session.client.sync(), partial: true }
   const sync = vi.spyOn(session.client, 'sync').mockResolvedValue(state)
+  if (isUndecided) {
+    const { partial: _, ...undecided } = state
+    const listing = vi.spyOn(session.client.json, 'allocations')
+    sync.mockImplementation(() => Promise.resolve(listing.mock.calls.length === 0 ? undecided : state))
+  }
   const root = document.body.appendChild(document.createElement('div'))
   render(<PinsView session={session} />, root)
   onTestFinished(() => {
@@ -49,6 +55,11 @@ it('shows all versions of a name, although they are on several pages or arrive l
   store(later)
   session.emit({ type: 'pin:added', data: later[0] as Pin })
   await expect.poll(() => countOf('later')).toBe(3)
+})
+
+it('loads only a page if it is opened before the tab has decided to stay partial', async () => {
+  const { list } = await open(files(150), { isUndecided: true })
+  expect([list.rows.length, list.hasMore]).toEqual([100, true])
 })
 
 it('keeps the rows if the next page fails, and reports a failed search instead of no matches', async () => {

@@ -4,6 +4,7 @@
  */
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
 import type { PinProgress } from '../../../src/cluster/tracker/tracker.ts'
 import { pinToJson } from '../../../src/model/pin/pin-json.ts'
 import { subscribeTo } from '../listeners.ts'
@@ -373,7 +374,12 @@ export class PinList implements RowSource {
   }
 
   async #load (changes: Changes, signal: AbortSignal): Promise<void> {
-    const isPartial = await this.#isPartial(signal)
+    let isPartial = await this.#isPartial(signal)
+    if (!isPartial && this.#session.mode === 'tab') {
+      // A new tab may be about to stay partial, and must not list all pins then. Any listing waits for that decision.
+      await toArray(this.#session.client.json.allocations({ limit: 1, signal }))
+      isPartial = await this.#isPartial(signal)
+    }
     signal.throwIfAborted()
     this.#setPaged(isPartial)
     const table = this.table.size === 0 ? this.table : new PinTable()
