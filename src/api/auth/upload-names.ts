@@ -99,6 +99,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
           size,
           preserveMode,
           preserveMtime,
+          merges: options.merges,
           storesMode: options.storesMode,
           storesMtime: options.storesMtime,
           recipientsHash: options.recipientsHash,

@@ -115,6 +115,7 @@ export function nameCalls (client: JsonClient): NameCalls {
         'preserve-mode': options.preserveMode,
         'preserve-mtime': options.preserveMtime,
         // These are strings, because a parameter that is false would be omitted.
+        merges: options.merges?.toString(),
         'stores-mode': options.storesMode?.toString(),
         'stores-mtime': options.storesMtime?.toString(),
         'recipients-hash': options.recipientsHash,

@@ -79,6 +79,7 @@ export const namesApi = define({
       'allow-fewer-copies': flag.about('succeed once one server has the content, and report `missing_copies`'),
       unattended: flag.about('refuse to create the name or to share a private one, as for a job'),
       'default-keep-for': optional(whole()).about('the `keep-for` to set if that of the name is 0'),
+      merges: flag.about('set whether the version records that folders are merged into the name'),
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
       'preserve-mode': flag.about('store the modes of the uploaded entries'),
       'preserve-mtime': flag.about('store the modification times of the uploaded entries'),

@@ -98,6 +98,7 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         allowFewerCopies: input['allow-fewer-copies'],
         unattended: input.unattended,
         defaultKeepFor: input['default-keep-for'],
+        merges: input.merges,
         refuseShrink: input['refuse-shrink'],
         preserveMode: input['preserve-mode'],
         preserveMtime: input['preserve-mtime'],

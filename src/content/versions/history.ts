@@ -1,4 +1,5 @@
 /** Orders the versions of a name, finds its conflicts, and decides what a new version inherits. */
+import { highest, isUnrelated, markOf, reaches } from './ancestry.ts'
 import type { AttributeSettings, NameHeads, NameSettings, NameState, NameVersion, VersionRecord } from './names.ts'
 
 export const defaultSettings: NameSettings = { keep: 10, keepFor: 0, hidden: ['.well-known'] }
@@ -7,21 +8,13 @@ export const maxVersions = 1000
 export const newestFirst = (one: NameVersion, other: NameVersion): number =>
   other.number - one.number || Number(other.cid > one.cid) - Number(other.cid < one.cid)
 
-export const replaces = ({ seen }: Pick<VersionRecord, 'seen'>, { author, number }: VersionRecord): boolean =>
-  Object.hasOwn(seen, author) && (seen[author] ?? -1) >= number
-
-/** Returns the highest version number of each author. */
-function highest (entries: ReadonlyArray<readonly [author: string, number: number]>): VersionRecord['seen'] {
-  const numbers = new Map<string, number>()
-  for (const [author, number] of entries) numbers.set(author, Math.max(number, numbers.get(author) ?? 0))
-  return Object.fromEntries(numbers)
-}
+export const replaces = (version: VersionRecord, other: VersionRecord): boolean =>
+  reaches(version.seen, other.author, other.number) && !isUnrelated(version, markOf(other))
 
 /** Builds the state of a name from its versions, which may be in any order. Returns undefined if there are none. */
 export function stateOf (unordered: readonly NameVersion[]): NameState | undefined {
   const versions = unordered.toSorted(newestFirst)
-  const seen = highest(versions.flatMap((version) => Object.entries(version.seen)))
-  const [current, ...conflicts] = versions.filter((version) => !replaces({ seen }, version))
+  const [current, ...conflicts] = versions.filter((version) => !versions.some((other) => replaces(other, version)))
   return current && { name: current.name, current, conflicts, versions }
 }
 

@@ -27,6 +27,21 @@ export interface NameSettings extends AttributeSettings {
   readonly recipientsHash?: string | undefined
 }
 
+/**
+ * The versions that a version descends from. A line is a series of versions that one server process has written, each of
+ * which descends from the one before it.
+ */
+export interface Ancestry {
+  /** The ID of the version's own line. */
+  readonly line: string
+  /** Maps the ID of each other line to the highest `number` in it from which the version descends. */
+  readonly ancestors: Readonly<Record<string, number>>
+  /** The same for the versions that were replaced without their changes, as the conflicts are by a rollback. */
+  readonly discarded: Readonly<Record<string, number>>
+  /** The lowest `number` for which both lists are complete. */
+  readonly since: number
+}
+
 /** The immutable description of a version. */
 export interface VersionRecord extends NameSettings {
   readonly name: string
@@ -45,6 +60,10 @@ export interface VersionRecord extends NameSettings {
    * `number` among that author's replaced versions.
    */
   readonly seen: Readonly<Record<string, number>>
+  /** It is absent in versions that a server up to 0.7.0 has written. */
+  readonly ancestry?: Ancestry | undefined
+  /** True if the last folder that was published to the name was merged into it. */
+  readonly merges?: boolean | undefined
   /** The ID of the request that created the version. */
   readonly request: string
 }
@@ -151,6 +170,8 @@ export interface PublishOptions extends AbortOptions {
   readonly unattended?: boolean | undefined
   /** The `keepFor` to set if the request has none, and that of the name is 0. @internal */
   readonly defaultKeepFor?: number | undefined
+  /** The value for the version's `merges`. It alone does not create a version. @internal */
+  readonly merges?: boolean | undefined
   /** Refuses content that is smaller than half of the current version. @default false */
   readonly refuseShrink?: boolean | undefined
   /** Stores the `mode` of the uploaded entries. This changes their CIDs. @default false */

@@ -9,7 +9,7 @@ import type { Block } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
 import { maxVersions } from './history.ts'
-import type { AttributeSettings, NameVersion, VersionRecord } from './names.ts'
+import type { Ancestry, AttributeSettings, NameVersion, VersionRecord } from './names.ts'
 import { isRecipientsHash, isValidName, recordKey, versionPrefix } from './syntax.ts'
 
 /** Encrypted versions have a format of their own, so that releases up to 0.6.0 do not add plaintext to their names. */
@@ -45,10 +45,10 @@ const attributeSettingsIn = (
 export const encodeRecord = (
   { name, content, size, author, number, time, seen, request, keep, keepFor, hidden, ...optional }: VersionRecord
 ): string => {
-  const { recipientsHash } = optional
+  const { ancestry, merges, recipientsHash } = optional
   const format = recipientsHash === undefined ? plainFormat : encryptedFormat
   const fields = { format, name, content, size, author, number, time, seen, request, keep, keepFor, hidden }
-  return JSON.stringify({ ...fields, ...attributeSettingsIn(optional), recipientsHash })
+  return JSON.stringify({ ...fields, ...attributeSettingsIn(optional), recipientsHash, ancestry, merges })
 }
 
 const blockOf = (codec: number, bytes: Uint8Array): Block => ({
@@ -75,6 +75,19 @@ export function versionBlocks (
 const isCount = (value: unknown, limit = maxNumber): value is number =>
   typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < limit
 const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= 512
+
+const isNumbers = (value: unknown): value is Ancestry['ancestors'] =>
+  typeof value === 'object' && value !== null && Object.values(value).every((each) => isCount(each))
+
+/** Returns the fields that releases up to 0.7.0 ignore. An invalid one counts as absent, as in `attributeSettingsIn`. */
+function ancestryIn (fields: Readonly<Record<string, unknown>>): Pick<VersionRecord, 'ancestry' | 'merges'> {
+  const { line, ancestors, discarded, since }: Readonly<Record<string, unknown>> = { ...fields['ancestry'] as object }
+  const isValid = isText(line) && isNumbers(ancestors) && isNumbers(discarded) && isCount(since)
+  return {
+    ...isValid && { ancestry: { line, ancestors: { ...ancestors }, discarded: { ...discarded }, since } },
+    ...fields['merges'] === true && { merges: true }
+  }
+}
 
 function fieldsOf ({ name, metadata }: VersionPin): Readonly<Record<string, unknown>> | undefined {
   const text = metadata?.[recordKey]
@@ -148,7 +161,7 @@ function validRecord (pin: VersionPin, text: string): VersionRecord | undefined 
   const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }
   try {
     const isOwn = versionBlocks(text, record).root.cid.toString() === pin.cid.toString()
-    return isOwn ? { ...record, ...attributeSettingsIn(fields), ...encryption } : undefined
+    return isOwn ? { ...record, ...attributeSettingsIn(fields), ...encryption, ...ancestryIn(fields) } : undefined
   } catch {
     return undefined
   }

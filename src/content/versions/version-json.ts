@@ -22,6 +22,13 @@ const fields = {
   number: int64.about('orders the versions. It is usually the Unix time in ms'),
   time: optional(int64).about('the Unix time in ms according to the author, if it differs from `number`'),
   seen: mapOf(int64).about('for each author, the highest number that this version replaces'),
+  ancestry: optional(struct({
+    line: text.about('identifies a series of versions from one server process, each a descendant of the one before it'),
+    ancestors: mapOf(int64).about('for each other line, the highest number from which this version descends'),
+    discarded: mapOf(int64).about('for each other line, the highest number that it replaces without its changes'),
+    since: int64.about('the lowest number for which both lists are complete')
+  })),
+  merges: optional(boolean).about('true if the last folder that was published to the name was merged into it'),
   request: text,
   keep: integer,
   keepFor: int64.about('in ms'),

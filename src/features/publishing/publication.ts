@@ -1,6 +1,7 @@
 /** One publish request: sends the content to its holders, and then writes the version. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import type { LruMap } from '../../base/collections/bounded-map.ts'
 import { FewerCopiesError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext, PeerAdderComponents } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
@@ -10,6 +11,7 @@ import type { Linked, PutBlock } from '../../content/adder/directory.ts'
 import { editRefused, FolderEdit } from '../../content/adder/folder-edit.ts'
 import { SingleSink } from '../../content/adder/sinks/single-sink.ts'
 import type { FileMetadata } from '../../content/ipfs/dag/unixfs-node.ts'
+import { ancestryOf, markOf, type VersionMark } from '../../content/versions/ancestry.ts'
 import { rootMetadata } from '../../content/versions/attribute-settings.ts'
 import { headsOf, successorOf } from '../../content/versions/history.ts'
 import type {
@@ -44,6 +46,8 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly request: string
   readonly signal: AbortSignal
   readonly encryption: EncryptedContentCheck
+  /** The last version that this process has written, by name. */
+  readonly written: Pick<LruMap<string, VersionMark>, 'get' | 'set'>
   /** Called with the size of each content block before it is stored. Throw from this callback to refuse the block. */
   readonly onBlock?: ((bytes: number) => void) | undefined
 }
@@ -74,6 +78,7 @@ export class Publication {
   #reliesOnBase = false
   /** The attributes of the root, if the content comes from a path outside the name. */
   #imported: FileMetadata = {}
+  #isPath = false
 
   /** Throws if the request would be refused, so that the client need not upload its content first. */
   constructor (components: PublicationComponents, request: PublicationRequest, base: Base | undefined) {
@@ -135,6 +140,7 @@ export class Publication {
   async #storePath (path: string): Promise<Linked> {
     const [base, request] = [this.#base, this.#request]
     const { signal } = request
+    this.#isPath = true
     request.encryption.path(path)
     const { cid, blockGet } = await openPath(this.#components, path, request)
     await request.encryption.stored(cid, blockGet, { signal })
@@ -212,17 +218,33 @@ export class Publication {
     return true
   }
 
+  /** Returns the versions whose changes the new content takes into account. */
+  #parentsIn (state: NameState, content: string): readonly NameVersion[] {
+    // A client that has named the conflicts has merged them, or has rescued their files.
+    if (!this.#isPath) return this.#request.replaces === undefined ? [state.current] : headsOf(state)
+    // A rollback chooses one side of a conflict.
+    const chosen = state.conflicts.length === 0 ? [] : state.versions.filter((version) => version.content === content)
+    return chosen.length === 0 ? [state.current] : chosen
+  }
+
   async #write (
     wanted: NameSettings & Pick<NameVersion, 'content' | 'size' | 'shared'>,
     state: NameState | undefined
   ): Promise<PublishResult> {
     const { self, store, clock } = this.#components
-    const { name, request, allowFewerCopies, signal } = this.#request
+    const { name, request, merges, written, allowFewerCopies, signal } = this.#request
     // If this peer's clock is wrong, correct the time to match the other peers. The version number is based on this
     // time, and `keepFor` is measured from that number.
     const now = clock.now() - (wrongClocks(this.#components).find(({ peer }) => peer.equals(self))?.ahead ?? 0)
     const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
-    const record = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
+    const own = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
+    const parents = state === undefined ? [] : this.#parentsIn(state, wanted.content)
+    const record = {
+      ...own,
+      ancestry: ancestryOf(own, { replaced: state?.versions ?? [], parents, last: written.get(name) }),
+      merges: (merges ?? state?.current.merges) || undefined
+    }
+    written.set(name, markOf(record))
     const text = encodeRecord(record)
     const blocks = versionBlocks(text, record)
     const { cid } = blocks.root

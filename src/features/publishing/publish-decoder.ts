@@ -32,7 +32,7 @@ const optionFields = {
   ),
   ...fieldsOf(['request', 'recipientsHash'], optional(text))
 } satisfies Record<
-  Exclude<keyof PublishOptions, 'signal' | 'allowFewerCopies' | 'unattended' | 'defaultKeepFor'>,
+  Exclude<keyof PublishOptions, 'signal' | 'allowFewerCopies' | 'unattended' | 'defaultKeepFor' | 'merges'>,
   AnyCodec
 >
 

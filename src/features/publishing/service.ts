@@ -2,12 +2,14 @@
 import { CID } from 'multiformats/cid'
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { abortWith, startTimer } from '../../base/async/signals.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
 import type { Unsharing } from '../../cluster/pins/unsharing.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
+import type { VersionMark } from '../../content/versions/ancestry.ts'
 import { newestFirst, stateOf } from '../../content/versions/history.ts'
 import type {
   Names,
@@ -30,6 +32,9 @@ import { type Attempt, UpdateTurns, type View } from './turns.ts'
 import type { UnattendedGuard } from './unattended.ts'
 import { type Meter, stallTimeout, type UploadQuotas } from './upload-quota.ts'
 
+/** The number of names whose last version is remembered. The next version of any other name starts a new line. */
+const rememberedNames = 10_000
+
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
   const version = state?.versions.find((each) => each.request === request)
@@ -46,6 +51,7 @@ export function nameService (
   const reader = nameReader(log.pinset)
   const locks = new KeyedLock()
   const turns = new UpdateTurns(components.clock, components.self.toString())
+  const written = new LruMap<string, VersionMark>(rememberedNames)
   /** The content that each running publish has stored. */
   const running = new Set<{ readonly name: string, readonly request: string, bytes: number }>()
 
@@ -109,7 +115,7 @@ export function nameService (
       if (source.kind !== 'path') await encryption.require(state)
       const started = publication = new Publication(
         components,
-        { ...options, signal, encryption, onBlock },
+        { ...options, signal, encryption, written, onBlock },
         base
       )
       const onStall = (): void =>
