@@ -10,6 +10,7 @@ const features: Readonly<Record<string, readonly string[]>> = {
   backup: [],
   customers: ['publishing'],
   editing: ['publishing'],
+  folders: [],
   jobs: [],
   publishing: [],
   repair: [],
@@ -63,6 +64,12 @@ const anySignal = {
   message: 'Its result leaks while a listener remains on it. Use src/base/async/signals.ts.'
 }
 
+const plainRename = {
+  name: 'node:fs/promises',
+  importNames: ['rename'],
+  message: 'Windows needs retries. Use node/system/rename.ts.'
+}
+
 export default {
   plugins: ['typescript', 'unicorn', 'oxc', 'import', 'promise'],
   categories: { correctness: 'error' },
@@ -109,14 +116,17 @@ export default {
     {
       files: ['node/**/*.ts'],
       rules: {
-        'no-restricted-imports': ['error', {
-          paths: [{
-            name: 'node:fs/promises',
-            importNames: ['rename'],
-            message: 'Windows needs retries. Use node/system/rename.ts.'
-          }]
-        }],
+        'no-restricted-imports': ['error', { paths: [plainRename] }],
         'no-restricted-properties': ['error', anySignal]
+      }
+    },
+    {
+      files: ['node/{client,folders}/**/*.ts'],
+      rules: {
+        'no-restricted-imports': ['error', {
+          paths: [plainRename],
+          patterns: [folders(['commands'], 'Commands only read flags, ask and print. Move what is shared out of them.')]
+        }]
       }
     },
     {

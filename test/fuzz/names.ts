@@ -1,5 +1,6 @@
-/** The decoders that concern names: RPC methods of tabs, a folder's base, a site's special files and usage samples. */
-import { decodeBase, encodeBase } from '../../node/commands/ctl/folder-base/base-file.ts'
+/** The decoders that concern names: RPC methods of tabs, a folder's record, a site's special files and usage samples. */
+import { decodeIgnoreFile } from '../../node/folders/disk/ignore-file.ts'
+import { decodeAges } from '../../node/folders/record/trash.ts'
 import { concat } from '../../src/base/encoding/bytes.ts'
 import { checksum } from '../../src/base/encoding/checksum.ts'
 import { parseJson } from '../../src/base/encoding/go/json.ts'
@@ -7,6 +8,8 @@ import { withoutPassword } from '../../src/content/sites/headers.ts'
 import { followLinks } from '../../src/content/sites/symlinks.ts'
 import { versionJson } from '../../src/content/versions/version-json.ts'
 import { decodeSample, encodeSample, type Sample } from '../../src/features/customers/samples.ts'
+import { decodeFolderRecord, encodeFolderRecord, type StoredRecord } from '../../src/features/folders/record-codec.ts'
+import { emptyRecord } from '../../src/features/folders/record.ts'
 import { readPublish } from '../../src/features/publishing/publish-decoder.ts'
 import type { PublishPart } from '../../src/network/rpc/methods.ts'
 import { each } from '../contract/ipfs-connector.ts'
@@ -22,14 +25,24 @@ const publish =
 {"kind":"symlink","path":"c","target":"b"}
 {"kind":"end"}`
 
-const base = {
-  name: 'photos',
-  folder: '/photos',
+const record: StoredRecord = {
+  ...emptyRecord('photos'),
   merges: true,
-  recipients: ['age1example'],
-  entries: new Map([
-    ['a', { isFolder: true }],
-    ['a/b', { isFolder: false, cid: sampleRecord.content, digest: '4:abc', version: sampleRecord }]
+  recipients: ['age1'],
+  exclusions: [{ given: 'a', working: '/', lines: ['a'], patterns: ['/a'] }],
+  excluded: { x: 'a' },
+  sending: { request: 'r', entries: [{ path: 'b', storedAt: 'c', isFolder: false }] },
+  seal: { inode: '1', birth: '2', checksums: ['3'] },
+  base: new Map([
+    ['', { isFolder: true, isMount: true }],
+    ['a/b', {
+      isFolder: false,
+      cid: 'bafkqaaa',
+      digest: '0:x',
+      version: { author: 'a', number: 1, line: 'l' },
+      mtime: 5,
+      earlier: ['e']
+    }]
   ])
 }
 
@@ -59,10 +72,22 @@ export const nameDecoders: readonly Decoder[] = [
     decode: (bytes) => versionJson.decode(parseJson(new TextDecoder().decode(bytes)), 'version')
   },
   {
-    name: 'folder-base',
+    name: 'folder-record',
     errors,
-    seeds: () => [new TextEncoder().encode(encodeBase(base))],
-    decode: (bytes) => decodeBase(new TextDecoder().decode(bytes))
+    seeds: () => [new TextEncoder().encode(encodeFolderRecord(record))],
+    decode: (bytes) => decodeFolderRecord(new TextDecoder().decode(bytes))
+  },
+  {
+    name: 'trash-ages',
+    errors: [],
+    seeds: () => [new TextEncoder().encode('1800000000000\n86400000 2027-01-08 10.00.00 0123abcd\n')],
+    decode: (bytes) => decodeAges(new TextDecoder().decode(bytes))
+  },
+  {
+    name: 'ignore-file',
+    errors: [],
+    seeds: () => [Buffer.from('\uFEFFa\r\n/b\n'), Buffer.from('\uFEFFa\r\nb\n', 'utf16le')],
+    decode: (bytes) => decodeIgnoreFile(Buffer.from(bytes), 'file')
   },
   {
     name: 'site-headers',

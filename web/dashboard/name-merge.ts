@@ -1,7 +1,6 @@
 /** Merges the conflicts of a name, and reports the result. */
 import type { MergeAccess } from '../../src/api/client/merge-heads.ts'
 import type { AbortOptions } from '../../src/base/component.ts'
-import { errorCodeOf } from '../../src/base/error-codes.ts'
 import { headsOf } from '../../src/content/versions/history.ts'
 import type { Copy } from '../../src/content/versions/merge/three-way.ts'
 import type { NameState } from '../../src/content/versions/names.ts'
@@ -9,9 +8,6 @@ import { blockReader } from './content/blocks.ts'
 import { listText, plural } from './format.ts'
 import type { Session } from './session/session.ts'
 import { toast } from './ui/toast.tsx'
-
-/** The maximum number of merges while others change the name. */
-const maxAttempts = 5
 
 /** Returns true if the name has conflicts and none of its heads is shared. The merge fails if one cannot be read. */
 export const isMergeable = (state: NameState): boolean =>
@@ -30,24 +26,18 @@ export async function mergeConflicts (
   { signal }: AbortOptions = {}
 ): Promise<NameState | undefined> {
   const { name } = given
-  const { mergeHeads } = await import('../../src/api/client/merge-heads.ts')
+  const merging = await import('../../src/api/client/merge-heads.ts')
   const access: MergeAccess = {
     blocksOf: () => blockReader(client, { signal }),
     publish: async (openSource, options) => await client.names.publish(name, openSource(), options),
     canStream: false
   }
-  let state: NameState | undefined = given
-  for (let attempt = 1; state !== undefined && state.conflicts.length > 0; attempt++) {
-    try {
-      const { copies } = await mergeHeads(access, state, { signal })
-      const merged = `Merged ${plural(state.conflicts.length, 'conflict')} of “${name}”`
+  return await merging.mergeConflicts(access, given, {
+    signal,
+    read: async () => await client.names.get(name, { signal }),
+    onMerged: ({ copies }, { conflicts }) => {
+      const merged = `Merged ${plural(conflicts.length, 'conflict')} of “${name}”`
       toast({ text: copies.length === 0 ? merged : `${merged}. ${copiesText(copies)}` })
-    } catch (error) {
-      // A version with too few copies is published nevertheless.
-      const code = errorCodeOf(error)
-      if ((code !== 'heads_changed' && code !== 'fewer_copies') || attempt >= maxAttempts) throw error
     }
-    state = await client.names.get(name, { signal })
-  }
-  return state
+  })
 }

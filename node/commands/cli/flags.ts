@@ -1,11 +1,9 @@
 /** Types and helpers for defining command-line flags. */
 import { errorText } from '../../../src/base/component.ts'
 import { parseBool } from '../../../src/base/encoding/go/bool.ts'
+import { UsageError } from '../../system/usage-error.ts'
 
-/** Invalid use of the program. Printed to stderr, with exit code 1. The program adds the `error` prefix. */
-export class UsageError extends Error {
-  override name = 'UsageError'
-}
+export { UsageError }
 
 /** An error that names the step that failed, such as `parsing cid`, as in Go. */
 export class StepError extends UsageError {

@@ -1,13 +1,10 @@
 /** Types and helpers for defining the commands of `ipfs-cluster-ctl`. */
-import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
-import type { Environment } from '../../../src/config/config.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
+import type { ClientContext } from '../../client/context.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import { isPinswarm } from '../cli/command.ts'
 import type { Flags } from '../cli/flags.ts'
-import type { OpenBackup } from './content-source.ts'
-import type { JobRun } from './job-run.ts'
 import type { Output } from './output.ts'
 
 export * from '../cli/flags.ts'
@@ -17,28 +14,16 @@ export class DamageError extends Error {
   override name = 'DamageError'
 }
 
-export interface CtlContext {
-  readonly client: JsonClient
+export interface CtlContext extends ClientContext {
   readonly out: Output
-  /** Aborted on Ctrl-C. */
-  readonly signal: AbortSignal
-  /** Writes to stderr. */
-  readonly err: (text: string) => void
-  /** The program name, for use in suggested commands. */
-  readonly program: string
   /** The program name with the options that select the same machine again. It never contains credentials. */
   readonly sameMachine: string
-  readonly environment: Environment
   /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
   readonly local?: LocalApi | undefined
   /** The folder from `--config`, or an empty string for the default one. Undefined with `--host`. */
   readonly configFolder?: string | undefined
   /** The keys of the global flags that were given, such as `basicAuth`. */
   readonly givenGlobals?: ReadonlySet<string> | undefined
-  /** The backup that the command reads instead of the cluster. */
-  readonly backup?: OpenBackup | undefined
-  /** Set if a server runs the command as a job. */
-  readonly job?: JobRun | undefined
 }
 
 export type CommandContext<F extends Flags> = CtlContext & Input<F>

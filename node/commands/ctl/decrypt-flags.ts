@@ -1,7 +1,7 @@
 /** The flags with which a command reads encrypted files. */
 import type { Decryption } from '../../../src/content/encryption/cipher.ts'
+import { isEncrypted, type NamedPin } from '../../client/named-pins.ts'
 import { repeated, toggle, UsageError, type Values } from './command.ts'
-import type { NamedPin } from './lookup/named-pins.ts'
 
 export const decryptFlags = {
   identity: repeated('file', 'decrypt with the age keys in this file; can be repeated', 'i'),
@@ -9,15 +9,13 @@ export const decryptFlags = {
 } as const
 type Flags = Values<typeof decryptFlags>
 
-export const isEncrypted = (pin: NamedPin | undefined): boolean => pin?.version?.recipientsHash !== undefined
-
 /** Reads the key files. Returns undefined without `--identity`. */
 export async function decryptionOf (
   { identity, ciphertext }: Pick<Flags, 'identity'> & Partial<Flags>
 ): Promise<Decryption | undefined> {
   if (identity.length === 0) return undefined
   if (ciphertext === true) throw new UsageError('give either --identity or --ciphertext')
-  return await (await import('./encryption.ts')).decryptionWith(identity)
+  return await (await import('../../folders/disk/encryption.ts')).decryptionWith(identity)
 }
 
 /** Throws unless the flags say how to read an encrypted version, or if `--ciphertext` would return plaintext. */

@@ -1,6 +1,7 @@
 /** Main module of `ipfs-cluster-ctl`: parses the arguments, runs the command and returns the exit code. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
+import { jobRunOf } from '../../client/job-run.ts'
 import { allCommands, isPinswarm } from '../cli/command.ts'
 import { unknownCommandText } from '../cli/errors.ts'
 import { helpText } from '../cli/help.ts'
@@ -11,9 +12,9 @@ import type { CtlContext, Flags, Values } from './command.ts'
 import { UsageError } from './command.ts'
 import { ctlProgram } from './commands.ts'
 import type { globalFlags } from './flags/globals.ts'
-import { jobRunOf } from './job-run.ts'
 import type { Encoding } from './output.ts'
 import { Output } from './output.ts'
+import { uploadBar } from './progress/progress.ts'
 import type { ErrorStreams } from './report-error.ts'
 import { exitCodes, reportError } from './report-error.ts'
 
@@ -96,7 +97,7 @@ async function clientOf (
     checkCertificate: local === undefined && !flags.noCheckCertificate
   })
   const transport = process.stderr.isTTY
-    ? (await import('./stall-notice.ts')).withWaitNotice(direct, streams.err)
+    ? (await import('../../client/stall-notice.ts')).withWaitNotice(direct, streams.err)
     : direct
   return new JsonClient({
     url: urlOf(endpoints[0]),
@@ -163,6 +164,7 @@ async function runCommand (
       ),
       signal: controller.signal,
       err: streams.err,
+      progress: (total) => uploadBar(total, streams.err, own['quiet'] === true),
       program: caller.name,
       sameMachine: await sameMachineOf(caller.name, flags, givenGlobals.has('host'), folder),
       environment: streams.environment,

@@ -7,7 +7,7 @@ import { longestTimer, systemClock } from '../../../src/base/component.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import { asInteger, asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
-import { errorCodeOf, parseErrorCode } from '../../../src/base/error-codes.ts'
+import { parseErrorCode } from '../../../src/base/error-codes.ts'
 import { codeOfStatus } from '../../../src/base/foreign-errors.ts'
 import { advancedOnChange } from '../../system/progress-channel.ts'
 import { isPinswarm } from '../cli/command.ts'
@@ -145,9 +145,6 @@ export interface SafeWait {
   /** The error of an upload that reached too few machines. It is thrown if no check is possible. */
   readonly uploadError?: Error | undefined
 }
-
-/** Returns true if an upload has pinned its content, but reached too few machines. */
-export const isShortUpload = (error: unknown): error is Error => errorCodeOf(error) === 'fewer_copies'
 
 /**
  * Waits as `waitUntil` does for `pinned`, and then until the content is safe. Without a timeout, throws DamageError if

@@ -11,10 +11,11 @@ export interface Attempt extends Pick<Run, 'job' | 'firstArgs' | 'signal'> {
   /** The files that receive the output. */
   readonly logs: readonly string[]
   readonly onProgress: () => void
+  readonly onNotice: (text: string) => void
 }
 
 /** Never rejects. The reason for a failure is the command's error message, or else the last line on its stderr. */
-export async function attempt (launch: Launch, { logs, onProgress, ...run }: Attempt): Promise<RunResult> {
+export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...run }: Attempt): Promise<RunResult> {
   const log = new RunLog(logs)
   const seen = { isStored: false, hasError: false, reason: '' }
   const onOutput: Run['onOutput'] = (line) => {
@@ -33,6 +34,7 @@ export async function attempt (launch: Launch, { logs, onProgress, ...run }: Att
     onOutput,
     onMessage: (message) => {
       seen.isStored ||= message === 'stored'
+      if (message.startsWith('notice ')) onNotice(message.replace('notice ', '').slice(0, maxReason))
       onProgress()
     }
   }).catch((error: unknown) => {

@@ -9,7 +9,15 @@ import type { Environment } from '../../../src/config/config.ts'
 import { supervisedVariable } from '../../autostart/supervised.ts'
 import { packageFolder } from '../../package-folder.ts'
 import { acceptedFlags } from '../../system/v8-flags.ts'
-import { intervalVariable, type JobMessage, type Launch, type Run, runVariable, stopGrace } from './job.ts'
+import {
+  intervalVariable,
+  isJobMessage,
+  type JobMessage,
+  type Launch,
+  type Run,
+  runVariable,
+  stopGrace
+} from './job.ts'
 
 /** The variables that a job may set. Others, such as NODE_OPTIONS, could make it run any code. */
 const locations = /^(?:HOME|USERPROFILE|LOCALAPPDATA|XDG_STATE_HOME|XDG_CACHE_HOME)$/
@@ -86,7 +94,7 @@ export const childLauncher = (folder: string, options: ChildOptions = {}): Launc
   }
   const messages = new Set<JobMessage>()
   child.on('message', (message) => {
-    if (message !== 'progress' && message !== 'stored') return
+    if (!isJobMessage(message)) return
     messages.add(message)
     onMessage(message)
   })

@@ -17,7 +17,7 @@ export interface AttachedJobs extends LocalJobs {
 }
 
 /** Reads the jobs, so that the first ping and the first check for alerts already know them. */
-export async function attachJobs ({ peer, folder, logger, config, hasApis }: Server): Promise<AttachedJobs> {
+export async function attachJobs ({ peer, folder, logger, config, hasApis, recorder }: Server): Promise<AttachedJobs> {
   const { clock, freshness } = peer.context
   const log = logger.forComponent('service')
   const launchChild = childLauncher(folder.path)
@@ -26,7 +26,11 @@ export async function attachJobs ({ peer, folder, logger, config, hasApis }: Ser
     return await launchChild(run)
   }
   const isCurrent = (): boolean => peer.lacking().length === 0 && freshness.is('current')
-  const runner = new JobRunner({ files: new JobFiles(folder.path), clock, isCurrent, launch, log }, pollInterval)
+  const notify = (text: string): void => void recorder.history.add({ kind: 'notice:raised', text })
+  const runner = new JobRunner(
+    { files: new JobFiles(folder.path), clock, isCurrent, launch, log, notify },
+    pollInterval
+  )
   await runner.open()
   const tasks = new TaskGroup({ clock, log })
   return {

@@ -21,8 +21,14 @@ export const runVariable = 'PINSWARM_JOB'
 /** The job's interval in ms. */
 export const intervalVariable = 'PINSWARM_JOB_INTERVAL'
 
-/** `progress` means that the work has advanced. `stored` makes a publish a success, whatever its exit code. */
-export type JobMessage = 'progress' | 'stored'
+/**
+ * `progress` means that the work has advanced. `stored` makes a publish a success, whatever its exit code. The text after
+ * `notice ` is raised as an alert that has no end.
+ */
+export type JobMessage = 'progress' | 'stored' | `notice ${string}`
+
+export const isJobMessage = (value: unknown): value is JobMessage =>
+  typeof value === 'string' && /^(?:progress$|stored$|notice )/.test(value)
 
 /** The time in ms that a run gets to clean up after it is asked to stop. Its process is then killed. */
 export const stopGrace = 20_000

@@ -20,6 +20,8 @@ export interface RunnerComponents extends ScheduleComponents {
   readonly files: JobFiles
   readonly launch: Launch
   readonly log: Logger
+  /** Raises an alert about a single event. */
+  readonly notify?: (text: string) => void
 }
 
 interface CurrentRun extends RunRequest {
@@ -178,7 +180,8 @@ export class JobRunner implements LocalJobs {
         ...request === undefined ? [] : [files.pathOf(request, 'output')],
         ...firstArgs === undefined ? [files.pathOf(job.id, 'log')] : []
       ],
-      onProgress: () => run.progressAt = this.#schedule.uptime
+      onProgress: () => run.progressAt = this.#schedule.uptime,
+      onNotice: (text) => this.#components.notify?.(text)
     })
     // Neither a failed first run nor an interruption is a failure of the saved job.
     const counts = result.error === undefined || (firstArgs === undefined && (!signal.aborted || run.hasStalled))

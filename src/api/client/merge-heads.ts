@@ -1,19 +1,23 @@
 /** Ends the conflicts of a name by publishing the merge of its heads. */
 import * as dagPb from '@ipld/dag-pb'
-import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { toArray } from '../../base/async/to-array.ts'
 import { errorText } from '../../base/component.ts'
-import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
+import { errorCodeOf } from '../../base/error-codes.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import { commitChange } from '../../content/versions/commit.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import { type Addition, planEdit } from '../../content/versions/merge/edit-plan.ts'
-import { mergedHeads } from '../../content/versions/merge/heads.ts'
-import { type Entries, StoredNode } from '../../content/versions/merge/nodes.ts'
-import type { Copy, Merged } from '../../content/versions/merge/three-way.ts'
-import type { NameSource, NameState, NameVersion, PublishResult } from '../../content/versions/names.ts'
-import { recipientsHashesOf } from '../../content/versions/recipients.ts'
-import { versionId } from '../../content/versions/version-ids.ts'
+import { contentOf, StoredNode } from '../../content/versions/merge/nodes.ts'
+import { MergeRefusedError, orRefusal, previewMerge } from '../../content/versions/merge/preview.ts'
+import type { Copy } from '../../content/versions/merge/three-way.ts'
+import {
+  HeadsChangedError,
+  type NameSource,
+  type NameState,
+  type NameVersion,
+  type PublishResult
+} from '../../content/versions/names.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import type { PublishCallOptions } from './names.ts'
 import type { UploadEntries } from './requests/upload.ts'
@@ -29,62 +33,6 @@ export interface MergeAccess {
 
 export interface MergeResult extends PublishResult {
   readonly copies: readonly Copy[]
-}
-
-/** The heads cannot be merged, so the user must choose one of them. */
-export class MergeRefusedError extends CodedError {
-  override name = 'MergeRefusedError'
-  constructor ({ name }: NameState, reason: string, options?: ErrorOptions) {
-    super(`the conflicts of ${JSON.stringify(name)} cannot be merged, because ${reason}`, {
-      ...options,
-      errorCode: 'edit_refused'
-    })
-  }
-}
-
-const contentOf = (version: NameVersion, blockGet: BlockGet): StoredNode =>
-  new StoredNode({ cid: CID.parse(version.content), size: version.size }, blockGet)
-
-/**
- * Merges the heads in memory. Throws MergeRefusedError if one of them is shared or is not a readable folder, or if they
- * are not all encrypted alike.
- */
-export async function previewMerge (
-  { blocksOf }: Pick<MergeAccess, 'blocksOf'>,
-  state: NameState,
-  signal?: AbortSignal
-): Promise<Merged & { readonly current: Entries }> {
-  const heads = headsOf(state)
-  const refusal = (version: NameVersion, problem: string): Error =>
-    new MergeRefusedError(state, `the version ${versionId(version, state.versions)} ${problem}`)
-  const shared = heads.find((head) => head.shared)
-  if (shared !== undefined) throw refusal(shared, 'is shared')
-  // Files of such a head would be plaintext, or unreadable, in the merged version. Leaving them out would lose them.
-  const [hash] = recipientsHashesOf(heads)
-  const foreign = heads.find(({ recipientsHash }) => recipientsHash !== hash)
-  if (foreign !== undefined) {
-    throw refusal(foreign, foreign.recipientsHash === undefined ? 'is not encrypted' : 'has other recipients')
-  }
-  const roots = new Map(state.versions.map((version) => [version.cid, contentOf(version, blocksOf(version))]))
-  const open = async (version: NameVersion): Promise<Entries> => {
-    const entries = await roots.get(version.cid)?.entries()
-    if (entries === undefined && heads.includes(version)) throw refusal(version, 'is not a folder')
-    return entries ?? new Map()
-  }
-  return await orRefusal(state, signal, async () => ({
-    ...await mergedHeads(state, open),
-    current: await open(state.current)
-  }))
-}
-
-async function orRefusal<T> (state: NameState, signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
-  try {
-    return await read()
-  } catch (cause) {
-    signal?.throwIfAborted()
-    if (cause instanceof MergeRefusedError) throw cause
-    throw new MergeRefusedError(state, `a version cannot be read (${errorText(cause)})`, { cause })
-  }
 }
 
 /** Returns a stored entry as an upload, with its mode and its time. */
@@ -113,7 +61,11 @@ export async function mergeHeads (
   options: Pick<PublishCallOptions, 'signal' | 'onUpload'> = {}
 ): Promise<MergeResult> {
   const { signal } = options
-  const { current, entries, copies } = await previewMerge(access, state, signal)
+  const { current, entries, copies } = await previewMerge(
+    (version) => contentOf(version, access.blocksOf(version)),
+    state,
+    signal
+  )
   const { remove, move, additions } = await orRefusal(state, signal, async () => await planEdit(current, entries))
   /** The reason why the upload ended early. The request itself reports only that it was interrupted. */
   let failure: unknown
@@ -159,3 +111,27 @@ export async function mergeHeads (
     throw errorCodeOf(cause) === 'edit_refused' ? new MergeRefusedError(state, errorText(cause), { cause }) : cause
   }
 }
+
+export interface ConflictOptions extends Pick<PublishCallOptions, 'signal'> {
+  /** Reads the current state of the name. */
+  readonly read: () => Promise<NameState | undefined>
+  /** Receives the merge, and the state whose conflicts it has ended. */
+  readonly onMerged: (result: MergeResult, state: NameState) => void
+}
+
+/** Merges the conflicts of a name, if it has any, even while others change it. Returns its state afterwards. */
+export const mergeConflicts = async (
+  access: MergeAccess,
+  given: NameState | undefined,
+  { read, onMerged, signal }: ConflictOptions
+): Promise<NameState | undefined> =>
+  await commitChange(given, async (state) => {
+    if (state === undefined || state.conflicts.length === 0) return state
+    await mergeHeads(access, state, { signal }).then((result) => onMerged(result, state), (error: unknown) => {
+      // A version with too few copies is published nevertheless.
+      if (errorCodeOf(error) !== 'fewer_copies') throw error
+    })
+    const latest = await read()
+    if (latest !== undefined && latest.conflicts.length > 0) throw new HeadsChangedError(headsOf(latest))
+    return latest
+  }, read)

@@ -127,11 +127,34 @@ test('replacing a job does not share the files that it has excluded, and shows b
   await write({ 'blog/index.html': 'public', 'blog/drafts/plan.txt': 'private' })
   const command = ['publish', join(home, 'blog'), '--name', 'blog', '--share', '--every', '1d']
   await succeed(...command, '--exclude', 'drafts')
-  expect(await pinswarm(...command)).toMatchObject(failure('would make public'))
+  expect((await pinswarm(...command)).stderr).toContain('This folder publishes with --exclude "drafts"')
+  await succeed('jobs', 'run', 'blog')
   expect(await pathsIn('blog')).toEqual(['index.html'])
   expect((await pinswarm(...command, '--exclude', 'drafts', '--exclude', 'tmp')).stderr)
-    .toMatch(/It used to run: publish .*drafts.*\nIt now runs: publish .*tmp/)
+    .toMatch(/It used to run: publish .*\nIt now runs: publish .*tmp/)
+
+  // A publish by hand also finds the exclusions in the arguments of the job, where 0.7.0 has kept them.
+  const byHand = await run('pinswarm', ['-c', server.folder, ...command.slice(0, -2), '--dry-run'], {
+    env: { XDG_STATE_HOME: join(home, 'other-state') }
+  })
+  expect(byHand.stderr).toContain('Left out by patterns: drafts/')
+
+  const withdrawal = await pinswarm('name', 'rm', 'blog', '--path', 'index.html', '--share', '--allow-shrink')
+  expect(withdrawal.stderr).toMatch(/The job \w+ publishes blog/)
+  expect(await pinswarm('jobs', 'run', 'blog')).toMatchObject(failure('would be public again: index.html'))
   await succeed('jobs', 'rm', 'blog')
+})
+
+test('a job raises one alert when it starts to leave out an encrypted folder', async () => {
+  await write({ 'papers/letter.txt': 'letter', 'papers/taxes/2026.txt': 'tax' })
+  await succeed('publish', join(home, 'papers'), '--name', 'papers', '--every', '1d')
+  const key = (await succeed('keygen', join(home, 'tax-key'))).trim()
+  await succeed('publish', join(home, 'papers/taxes'), '--name', 'taxes', '--encrypt-to', key)
+  await write({ 'papers/long.txt': 'long'.repeat(100) })
+  for (let runs = 0; runs < 2; runs++) await succeed('jobs', 'run', 'papers')
+  expect(await pathsIn('papers')).toEqual(['letter.txt', 'long.txt'])
+  expect((await succeed('health', 'history')).match(/now\s+leaves\s+out/g)).toHaveLength(1)
+  await succeed('jobs', 'rm', 'papers')
 })
 
 test('a backup has one job for each selection, and saves no token of a link', async () => {

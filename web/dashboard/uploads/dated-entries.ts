@@ -1,10 +1,9 @@
 /** Prepares an upload to a published name, so that the name keeps the dates of its files and folders. */
-import { CID } from 'multiformats/cid'
 import type { ClusterClient, UploadEntry } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { attributeSettingsOf } from '../../../src/content/versions/attribute-settings.ts'
-import { storedTree } from '../../../src/content/versions/changes.ts'
 import { settingsOf } from '../../../src/content/versions/history.ts'
+import { contentOf, validEntriesOf } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameSource, NameState } from '../../../src/content/versions/names.ts'
 import { blockReader, type CidAt } from '../content/blocks.ts'
 
@@ -28,11 +27,12 @@ export async function datedEntries (
   const [blockGet, { content }] = [blockReader(client, { signal }), state.current]
   // Content that cannot be read must not prevent the upload that replaces it.
   const { storesMtime } = await attributeSettingsOf(state, blockGet, { signal }).catch(() => settingsOf(state))
-  const { entriesOf } = storedTree(CID.parse(content), blockGet)
   const entries: UploadEntry[] = []
   for (const entry of given) {
     const stored = kind === 'edit' && entry.kind === 'directory' ? await cidAt(content, entry.path) : undefined
-    if (stored !== undefined && await entriesOf(CID.parse(stored)) !== undefined) continue
+    if (stored !== undefined && await validEntriesOf(contentOf({ content: stored, size: 0 }, blockGet)) !== undefined) {
+      continue
+    }
     entries.push(storesMtime === true ? withDate(entry) : entry)
   }
   return { entries, preserveMtime: storesMtime || undefined }

@@ -2,8 +2,9 @@
 import type { UploadEntry } from '../../../src/api/client.ts'
 import { abortWith } from '../../../src/base/async/signals.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
-import { compareBytes } from '../../../src/base/encoding/bytes.ts'
-import { type CopyLabel, copyNames } from '../../../src/content/versions/merge/copy-name.ts'
+import { hasSameChunks } from '../../../src/base/encoding/same-chunks.ts'
+import { pathBelow, splitPath } from '../../../src/content/ipfs/dag/path-below.ts'
+import { type CopyLabel, type Occupant, placeCopy } from '../../../src/content/versions/merge/copy-name.ts'
 import type { Copy } from '../../../src/content/versions/merge/three-way.ts'
 import { type Reader, UnreadableFileError } from '../content/read.ts'
 
@@ -14,13 +15,10 @@ async function hasBytes (client: Reader, cid: string, file: Blob, { signal }: Ab
   try {
     const node = await client.get(cid, { signal: done.signal })
     if (node.kind !== 'file' || (client.encryption === undefined && node.size !== BigInt(file.size))) return false
-    let at = 0
-    for await (const chunk of node.content) {
-      if (compareBytes(chunk, new Uint8Array(await file.slice(at, at += chunk.length).arrayBuffer())) !== 0) {
-        return false
-      }
-    }
-    return at === file.size
+    return await hasSameChunks(
+      node.content,
+      async (at, length) => new Uint8Array(await file.slice(at, at + length).arrayBuffer())
+    )
   } catch (error) {
     if (error instanceof UnreadableFileError) return false
     throw error
@@ -47,14 +45,21 @@ export async function keepBoth (
   const taken = new Set(given.map(({ path }) => path))
   /** Returns the path for a file, or undefined if it is already stored, perhaps as an earlier copy. */
   const placeOf = async (path: string, file: Blob): Promise<string | undefined> => {
-    const start = path.lastIndexOf('/') + 1
-    const names = copyNames(path.slice(start), label)
-    for (let place = path;; place = path.slice(0, start) + names.next().value) {
-      if (place !== path && taken.has(place)) continue
+    const occupantOf = async (place: string): Promise<Occupant> => {
+      if (place !== path && taken.has(place)) return 'other'
       const stored = await storedAt(place)
-      if (stored === undefined || (place === path && await mayReplace(path, stored))) return place
-      if (await hasBytes(client, stored, file, { signal })) return undefined
+      if (stored === undefined || (place === path && await mayReplace(path, stored))) return 'none'
+      return await hasBytes(client, stored, file, { signal }) ? 'same' : 'other'
     }
+    const [occupant, [folder, name]] = [await occupantOf(path), splitPath(path)]
+    if (occupant !== 'other') return occupant === 'none' ? path : undefined
+    const { copy, isPresent } = await placeCopy(
+      name,
+      label,
+      [],
+      async (each) => await occupantOf(pathBelow(folder, each))
+    )
+    return isPresent ? undefined : pathBelow(folder, copy)
   }
   const entries: UploadEntry[] = []
   const copies: Copy[] = []

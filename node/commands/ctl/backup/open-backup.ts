@@ -16,11 +16,11 @@ import { type BlockArchive, blocksIn, IncompleteFileError } from '../../../../sr
 import { pinToJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { meets } from '../../../../src/model/pin/selection.ts'
+import type { ContentSource, OpenBackup } from '../../../client/content-source.ts'
 import { listFolderOf, withArchive } from '../../../features/backup/backup-folder.ts'
 import { fileOf, filesOf, linesOf, listsIn } from '../../../features/backup/file-lists.ts'
 import { quoted } from '../../invocation.ts'
 import type { CtlContext } from '../command.ts'
-import type { ContentSource, OpenBackup } from '../content-source.ts'
 import { chooseSnapshot, damagedList, warnOfLarger } from './snapshots.ts'
 
 async function* entriesOf (

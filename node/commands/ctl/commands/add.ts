@@ -13,20 +13,23 @@ import { profileNames } from '../../../../src/content/adder/profiles.ts'
 import { endedExpiryNote, keptExpiryNote } from '../../../../src/model/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { warnOfPlaintext } from '../../../client/plaintext-warning.ts'
+import { olderText, releaseOf, requireAbility, storingAttributes } from '../../../client/release.ts'
+import { isShortUpload } from '../../../client/send-version.ts'
+import { LocalWalk } from '../../../folders/disk/local-walk.ts'
+import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, ifGiven, integer, repeated, text, toggle, UsageError } from '../command.ts'
 import { duration } from '../flags/duration.ts'
 import { pinFlags, pinRequest } from '../flags/pin-options.ts'
+import { walkFlags } from '../flags/walk.ts'
 import { sameNameNote } from '../lookup/resolve.ts'
 import { prettyJson } from '../output.ts'
 import { uploadBar } from '../progress/progress.ts'
 import { repairCopies } from '../repair-copies.ts'
-import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
-import { warnOfPlaintext } from '../upload/plaintext-warning.ts'
-import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, linkWarning, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { warnIfShort } from '../verdict.ts'
-import { isShortUpload, waitUntilSafe } from '../wait.ts'
+import { waitUntilSafe } from '../wait.ts'
 
 const { copies, replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
 const flags = {
@@ -186,7 +189,7 @@ Pass --wait before you delete the original.
 
 A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. A symbolic link is stored as a link, without its target. Below a directory, the folders of pinswarm, its stores and its backups are skipped, as are the temporary files of \`get\`.
 
-Every member of the cluster can read the content, unless you give --encrypt-to. Encryption does not hide the names and sizes of files, and does not prove who wrote a file.
+Every member of the cluster can read the content, unless you give --encrypt-to. Without that option, an encrypted folder below a directory is left out. Encryption does not hide the names and sizes of files, and does not prove who wrote a file.
 
 Without --name, \`pinswarm add\` names the content after its path. The \`ctl\` program leaves it unnamed, as in Go.
 
@@ -208,11 +211,12 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const request = requestOf(given, args)
     const encryption = given.encryptTo.length === 0
       ? undefined
-      : await (await import('../encryption.ts')).encryptionTo(given.encryptTo)
+      : await (await import('../../../folders/disk/encryption.ts')).encryptionTo(given.encryptTo)
     const isPinswarm = context.program === 'pinswarm'
     const walk = await LocalWalk.of(given, { includesHidden: () => given.hidden, skipUnreadable: given.skipUnreadable })
     const stdinName = given.name || 'stdin'
-    const sources = await sourcesOf(args, { stdinName, recursive: given.recursive, isPinswarm, walk })
+    const scopes = new SourceScopes(context, { ...given, name: '', isEncrypted: encryption !== undefined })
+    const sources = await sourcesOf(args, { stdinName, recursive: given.recursive, isPinswarm, walk, scopes })
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
@@ -275,6 +279,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     } finally {
       bar?.clear()
     }
+    await scopes.remember()
     if (last === undefined) return
     if (given.quieter) await printOne(last, given, out)
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))

@@ -1,11 +1,12 @@
 /** `ipfs-cluster-ctl cat`. */
+import { sourceOf } from '../../../client/content-source.ts'
+import type { Target } from '../../../client/named-pins.ts'
+import type { Decrypt } from '../../../folders/disk/encryption.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, type CtlContext, UsageError } from '../command.ts'
-import { sourceOf } from '../content-source.ts'
 import { decryptFlags, decryptionOf, requireDecryptFlags } from '../decrypt-flags.ts'
-import type { Decrypt } from '../encryption.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
-import { namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { namesNote, resolveReadable } from '../lookup/resolve.ts'
 import { explainUnreadable } from '../lookup/unavailable.ts'
 
 /**

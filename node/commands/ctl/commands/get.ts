@@ -4,18 +4,19 @@ import { join, relative } from 'node:path'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { safeFileName } from '../../../../src/content/ipfs/dag/portable-names.ts'
+import { sourceOf } from '../../../client/content-source.ts'
+import { storedPath, type Target } from '../../../client/named-pins.ts'
+import { requireOutsideRecords } from '../../../folders/receive/create.ts'
+import { DownloadBase, isCopyOf } from '../../../folders/receive/download-base.ts'
+import { download } from '../../../folders/receive/download.ts'
+import type { Deviation } from '../../../folders/receive/entry.ts'
+import { createNew } from '../../../folders/receive/new-file.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
-import { sourceOf } from '../content-source.ts'
 import { decryptFlags, decryptionOf, requireDecryptFlags } from '../decrypt-flags.ts'
-import { DownloadBase, isCopyOf } from '../download/download-base.ts'
-import { download } from '../download/download.ts'
-import type { Deviation } from '../download/entry.ts'
-import { createNew } from '../download/new-file.ts'
 import { requireExact } from '../download/report.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
-import { storedPath } from '../lookup/named-pins.ts'
-import { namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
+import { namesNote, resolveReadable } from '../lookup/resolve.ts'
 import { explainUnreadable } from '../lookup/unavailable.ts'
 import { printFile } from './cat.ts'
 
@@ -62,7 +63,8 @@ const getFlags = {
   ),
   format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
   update: toggle('update an existing copy or continue a download, fetching only the files that differ'),
-  overwrite: toggle('with --update, also replace local files that match no stored version'),
+  overwrite: toggle('with --update or a CID, also replace local files that match no stored version'),
+  emptyTrash: toggle('with --update, first delete the replaced files that a folder which merges has kept'),
   dryRun: toggle('with --update, list what would change, and change nothing'),
   ...decryptFlags,
   searchTimeout,
@@ -77,11 +79,12 @@ export const get = command<typeof getFlags>({
 A file appears only once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
 restored. An entry that the file system cannot create is renamed or skipped. The command then lists it, and exits with 1.
 
-With a NAME or with --format car, an existing file or directory is never changed, unless you add --update.
+With a NAME or with --format car, an existing file or directory is never changed, unless you add --update. With a CID, a file
+that differs is kept and listed, unless you add --overwrite.
 
 With --update, -o names the folder to update. Missing files are added, and a file that differs is replaced if a stored version has its content.
 Any other file that differs is kept and listed, and the exit code is 1. In a folder that publishes with --merge, a file is also
-replaced if it has not changed since the name had it. No local file is deleted, and no symbolic link is followed.
+replaced if someone else has replaced it in the name, and it goes to .pinswarm/trash for 30 days. No local file is deleted, and no symbolic link is followed.
 
 An encrypted name needs --identity, or --ciphertext, which does not work with --update. A file that cannot be decrypted
 completely is not saved, and is listed. A folder that was decrypted is never published as plaintext.
@@ -106,8 +109,8 @@ removed before the last backup, add --snapshot.`,
     if (flags.format === 'car' && flags.identity.length > 0) {
       throw new UsageError('--identity cannot be combined with --format car, which saves the blocks as they are stored')
     }
-    if (!flags.update && (flags.overwrite || flags.dryRun)) {
-      throw new UsageError(`${flags.overwrite ? '--overwrite' : '--dry-run'} needs --update`)
+    if (!flags.update && (flags.emptyTrash || flags.dryRun)) {
+      throw new UsageError(`${flags.emptyTrash ? '--empty-trash' : '--dry-run'} needs --update`)
     }
     if (flags.update && (flags.format === 'car' || flags.output === '-')) {
       throw new UsageError('--update changes files and folders, so it cannot be combined with --format car or -o -')
@@ -124,10 +127,10 @@ removed before the last backup, add --snapshot.`,
     requireDecryptFlags(flags, target.pin, isCar ? 'To save its encrypted blocks, add --ciphertext' : updateRemedy)
     const explain = async (error: unknown) => await explainUnreadable(context, 'get', error, target, args[0])
     if (flags.update) {
-      const { updateInPlace } = await import('../download/update.ts')
+      const { runUpdate } = await import('../download/update.ts')
       // `get CID/path` keeps the last segment as it is, wherever the system allows that.
       const name = target.pin === undefined && process.platform !== 'win32' ? nameOf(target.path) : newNameOf(target)
-      return await updateInPlace(context, { ...flags, target, name, origin: originOf(target), timeout, decryption })
+      return await runUpdate(context, { ...flags, target, name, origin: originOf(target), timeout, decryption })
         .catch(explain)
     }
     const source = sourceOf(context, target.reader)
@@ -139,6 +142,7 @@ removed before the last backup, add --snapshot.`,
       return
     }
     const isNew = isCar || target.pin !== undefined
+    if (isNew && flags.overwrite) throw new UsageError('--overwrite needs --update')
     const isInside = await isFolder(wanted)
     if (isInside && !isCar && flags.output !== '' && await isCopyOf(context, target, wanted)) {
       throw new UsageError(
@@ -148,19 +152,20 @@ removed before the last backup, add --snapshot.`,
       )
     }
     const path = isNew && isInside ? join(wanted, newNameOf(target, isCar ? '.car' : '')) : wanted
-    let base: DownloadBase | undefined
+    const name = !isNew && isInside ? nameOf(target.path) : undefined
+    requireOutsideRecords(join(path, name ?? ''))
     const save = async (to: string): Promise<readonly Deviation[]> => {
       if (isCar) return await saveCar(await openCar(), to, signal).then(() => [])
-      const [byPath, name] = [target.reader !== undefined, !isNew && isInside ? nameOf(target.path) : undefined]
-      base = await DownloadBase.open(context, target, path, { decryption })
-      await base?.begin(to)
-      const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name, base })
+      const [byPath, { overwrite }] = [target.reader !== undefined, flags]
+      const base = await DownloadBase.open(context, target, path, { decryption, temporary: to })
+      const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name, base, overwrite })
+      // This flushes the files, so the folder gets its name only once they would survive a power loss.
+      await base?.save()
       return found.map((each) => 'path' in each ? { ...each, path: join(path, relative(to, each.path)) } : each)
     }
     const deviations =
       await (isNew ? createNew(path, save, err, isCar || flags.ciphertext ? '' : originOf(target)) : save(path))
         .catch(explain)
-    await base?.save()
     if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
     requireExact(deviations, err)
   })

@@ -2,11 +2,11 @@
 import { open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { fileError } from '../../../folders/disk/files.ts'
 import { codeOf, withHandle } from '../../../system/files.ts'
 import { syncFolder } from '../../../system/fsync-directory.ts'
 import { quoted } from '../../invocation.ts'
 import { command, type CtlContext, toggle, UsageError } from '../command.ts'
-import { fileError } from '../upload/files.ts'
 
 /** Writes a new key in the format of `age-keygen`. Returns its public key once the file is on disk. */
 async function createKeyFile ({ err, program }: CtlContext, path: string): Promise<string> {
@@ -57,7 +57,7 @@ The key file has the format of age-keygen, so the age program can use it too.`,
     const { args: [path = ''], flags, out, err } = context
     if (path === '' || path === '-') throw new UsageError('keygen needs the path of a file, as in: keygen key.txt')
     const recipients = flags.public
-      ? (await (await import('../encryption.ts')).decryptionWith([path])).recipients
+      ? (await (await import('../../../folders/disk/encryption.ts')).decryptionWith([path])).recipients
       : [await createKeyFile(context, path)]
     for (const recipient of recipients) await out.value({ recipient }, () => `${recipient}\n`)
     if (flags.public) return

@@ -2,7 +2,7 @@
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
-import type { Deviation } from './entry.ts'
+import type { Deviation } from '../../../folders/receive/entry.ts'
 
 const entries = ({ length }: readonly unknown[]): string => plural(length, 'entry was', 'entries were')
 

@@ -14,7 +14,7 @@ import type { Block } from '../../../../src/model/blocks/connector.ts'
 import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
-import { remoteCluster } from '../backup/remote-cluster.ts'
+import { remoteCluster } from '../../../client/remote-cluster.ts'
 import type { CtlContext } from '../command.ts'
 import type { ImportRun } from './import-run.ts'
 

@@ -7,8 +7,8 @@ import { timeOf } from '../../../../src/base/encoding/go/json-time.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { newestFirst } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { namedPins } from '../../../client/named-pins.ts'
 import type { CtlContext } from '../command.ts'
-import { namedPins } from '../lookup/named-pins.ts'
 
 /** Whether an imported version had all of kubo's MFS. */
 export type Extent = 'complete' | 'partial'

@@ -7,15 +7,15 @@ import type { JobKind } from '../../../../src/features/jobs/types.ts'
 import { readRegistration, serviceOf } from '../../../autostart/registration.ts'
 import { listJobs } from '../../../features/jobs/job-folder.ts'
 import type { Job } from '../../../features/jobs/job.ts'
-import { quoted } from '../../invocation.ts'
+import { type ExclusionFlags, Exclusions } from '../../../folders/disk/exclusions.ts'
+import { fileError } from '../../../folders/disk/files.ts'
+import { optionOf } from '../../../folders/record/exclusions.ts'
+import { sha256 } from '../../../folders/record/places.ts'
+import { RecordStore } from '../../../folders/record/store.ts'
 import { type CommandContext, type CtlContext, dashed, type Flags, UsageError, type Values } from '../command.ts'
 import type { filterFlags } from '../flags/selection.ts'
-import { sha256 } from '../folder-base/base-file.ts'
-import { FolderBase } from '../folder-base/folder-base.ts'
 import { parseCid, parseTarget } from '../ids.ts'
 import { isName } from '../lookup/resolve.ts'
-import type { ExclusionFlags } from '../upload/exclusions.ts'
-import { fileError } from '../upload/files.ts'
 import { commandOf, intervalText, splitFlags } from './flags.ts'
 import { type JobServer, jobServerOf, showRun } from './server.ts'
 
@@ -60,18 +60,6 @@ function environmentFor ({ environment }: CtlContext, { folder, isOwn }: JobServ
   return isOwn ? saved : { ...saved, XDG_STATE_HOME: state, XDG_CACHE_HOME: state }
 }
 
-/** Throws UsageError if a command that shares would lack an exclusion of the job that it replaces. */
-function requireExclusions ({ sameMachine }: CtlContext, { id, args }: Job, words: readonly string[]): void {
-  if (!words.some((word) => /^--(?:share$|site=)/.test(word))) return
-  const dropped = args.filter((word) => /^--(?:exclude|ignore-file)/.test(word) && !words.includes(word))
-  if (dropped.length === 0) return
-  throw new UsageError(
-    `the job ${id} leaves out files that this command would make public. Add ${
-      dropped.map(quoted).join(' ')
-    }, or remove the job first with: ${sameMachine} jobs rm ${id}`
-  )
-}
-
 async function create (context: Context, server: JobServer, plan: Plan): Promise<number> {
   const { err, environment, flags: { every: interval = 0 } } = context
   const { folder, isOwn, program } = server
@@ -80,7 +68,6 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
   const args = [...later, '--', ...operands]
   const earlier = (await listJobs(folder.path)).find((job) => job.id === id)
   const replaces = earlier !== undefined
-  if (earlier?.job !== undefined) requireExclusions(context, earlier.job, later)
   const { exitCode, error } = await showRun(context, server, {
     job: {
       id,
@@ -114,15 +101,16 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
   return exitCode
 }
 
-/** Throws UsageError if root's base of the folder has a setting that the server's user would not see. */
+/** Throws UsageError if root's record of the folder has a setting that the server's user would not see. */
 async function requireBaseSettings (context: Context<PublishFlags>, name: string, path: string): Promise<void> {
-  const base = await FolderBase.open(context, name, path)
+  const { record } = await RecordStore.open(context, { name, path })
   const { merge, encryptTo } = context.flags
-  const missing = base.isEncrypted && encryptTo.length === 0
+  const given = (await Exclusions.read(context.flags)).of(path).map(optionOf)
+  const missing = record.recipients !== undefined && encryptTo.length === 0
     ? '--encrypt-to'
-    : base.merges && merge === undefined
+    : record.merges === true && merge === undefined
     ? '--merge'
-    : undefined
+    : record.exclusions.map(optionOf).find((option) => !given.includes(option))
   if (missing === undefined) return
   throw new UsageError(
     `this folder publishes with ${missing}, but the server runs as another user, who has no record of that. Repeat the command with ${missing}`
@@ -137,7 +125,7 @@ async function localSource (context: Context<PublishFlags>, { isOwn }: JobServer
   })
   if (!isOwn) await requireBaseSettings(context, name, real)
   // A private key that was given by mistake must not reach the disk, or the arguments of a process.
-  if (encryptTo.length > 0) await (await import('../encryption.ts')).encryptionTo(encryptTo)
+  if (encryptTo.length > 0) await (await import('../../../folders/disk/encryption.ts')).encryptionTo(encryptTo)
   // The system applies `..` after it has followed a link, and `resolve` before.
   return await realpath(resolve(source)).catch(() => undefined) === real ? resolve(source) : real
 }

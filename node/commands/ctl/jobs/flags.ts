@@ -65,8 +65,11 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     preserveMtime: 'first',
     merge: 'first',
     encryptTo: 'first',
+    unexclude: 'first',
+    allowPlaintext: 'first',
     // These override a check, which needs a person.
     allowShrink: 'first',
+    confirm: 'first',
     changeRecipients: 'first',
     full: 'first',
     // A job that waited for an offline machine would delay all others. Missing copies have their own alert.

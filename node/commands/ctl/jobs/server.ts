@@ -3,10 +3,10 @@ import { stat } from 'node:fs/promises'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type OutputLine, requestRun, type RunRequest, type RunResult } from '../../../features/jobs/job-folder.ts'
 import { defaultFolder, type Folder, folderAt } from '../../../folder/folder.ts'
+import { fileError } from '../../../folders/disk/files.ts'
 import { codeOf } from '../../../system/files.ts'
 import { invocation, quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
-import { fileError } from '../upload/files.ts'
 
 export interface JobServer {
   readonly folder: Folder

@@ -6,10 +6,10 @@ import { replicationApi } from '../../../../src/api/definitions/replication.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { type InventoryFile, maxCheckedFiles } from '../../../../src/features/repair/inventory/report.ts'
+import { type NamedPin, storedPath, type Target } from '../../../client/named-pins.ts'
+import { nameReader } from '../../../client/upload-token.ts'
 import type { CtlContext } from '../command.ts'
-import { type NamedPin, storedPath } from '../lookup/named-pins.ts'
-import { selectorsOf, type Target } from '../lookup/resolve.ts'
-import { nameReader } from '../lookup/upload-token.ts'
+import { selectorsOf } from '../lookup/resolve.ts'
 import { unlessUnsupported } from '../overview.ts'
 
 type Context = Pick<CtlContext, 'client' | 'signal' | 'backup'>

@@ -6,12 +6,13 @@ import { errorText } from '../../../../src/base/component.ts'
 import { readContentName } from '../../../../src/base/encoding/content-name.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { folded } from '../../../../src/model/pin/name-matching.ts'
+import { sourceOf } from '../../../client/content-source.ts'
+import { type NamedPin, namedPins, pinOf, storedPath, type Target } from '../../../client/named-pins.ts'
+import { isForbidden, ownNames, usesUploadToken } from '../../../client/upload-token.ts'
 import { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, text, toggle } from '../command.ts'
-import { sourceOf } from '../content-source.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
 import { parseTarget } from '../ids.ts'
-import { type NamedPin, namedPins, pinOf, storedPath } from '../lookup/named-pins.ts'
 import {
   asStored,
   explainMissing,
@@ -19,10 +20,8 @@ import {
   matchNames,
   publishedPrefix,
   resolveReadable,
-  type Target,
   targetOf
 } from '../lookup/resolve.ts'
-import { isForbidden, ownNames, usesUploadToken } from '../lookup/upload-token.ts'
 import { isInteractive, statusLine } from '../progress/progress.ts'
 import { collator, type Item, itemsOf, ownItem } from './items.ts'
 

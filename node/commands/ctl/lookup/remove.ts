@@ -10,13 +10,14 @@ import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import { explainUnsupported } from '../../../client/send-version.ts'
+import { usesUploadToken } from '../../../client/upload-token.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { askToConfirm } from '../lists/lists.ts'
+import { mentionJob } from './name-job.ts'
 import { warnOfLinks } from './removed-pins.ts'
-import { explainUnsupported } from './requests.ts'
 import { publishedPrefix } from './resolve.ts'
-import { usesUploadToken } from './upload-token.ts'
 
 /** Prints the versions as JSON, or the summary as text. */
 export async function printVersions (
@@ -71,6 +72,7 @@ export async function removeNames (
   for (const name of counts.keys()) {
     const removed = await nameCalls(client).remove(name, { signal }).catch(explainUnsupported)
     await printVersions(context, removed, `Removed ${name} with ${plural(removed.length, 'version')}.`)
+    await mentionJob(context, name)
     await printUndo(context, name, async () => await undoArguments(context, name, removed))
   }
 }

@@ -7,11 +7,11 @@ import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.t
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { publishedName } from '../../../../src/features/sharing/titles.ts'
 import { sameRemoval } from '../../../../src/model/pin/versions.ts'
+import { allVersions, type NamedPin, type PinSource, versionPin } from '../../../client/named-pins.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { type CtlContext, isForPerson, UsageError } from '../command.ts'
 import { supported } from '../editing.ts'
 import { parseCid } from '../ids.ts'
-import { allVersions, type NamedPin, type PinSource, versionPin } from './named-pins.ts'
 import { isName, matchNames, onlyPin, publishedPrefix, suggestionOr, withTag } from './resolve.ts'
 
 const listCommand = 'pin restore --list'

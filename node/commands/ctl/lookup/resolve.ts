@@ -3,7 +3,6 @@
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
  * can also be given as `/name/NAME`, and its tags select its versions.
  */
-import type { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -14,15 +13,22 @@ import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { tagLength } from '../../../../src/content/versions/version-ids.ts'
+import { sourceOf } from '../../../client/content-source.ts'
+import {
+  type NamedPin,
+  namedPins,
+  type PinSource,
+  storedPath,
+  type Target,
+  versionPin
+} from '../../../client/named-pins.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { didYouMean } from '../../cli/suggest.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
-import { sourceOf } from '../content-source.ts'
 import { timeoutOf } from '../flags/duration.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseCid, parseTarget } from '../ids.ts'
-import { type NamedPin, namedPins, type PinSource, storedPath, versionPin } from './named-pins.ts'
 import { storedSpelling } from './stored-spelling.ts'
 
 export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program' | 'backup'>
@@ -30,15 +36,6 @@ export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'progra
 type ReadContext = NameContext & { readonly flags: { readonly searchTimeout: number } }
 
 type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
-
-export interface Target {
-  /** A content path: `/ipfs/<CID>[/path]`. */
-  readonly path: string
-  /** The pin that the argument selects. Set only if the argument was a name. */
-  readonly pin?: NamedPin | undefined
-  /** Reads `path` and the paths below it. Set only if the token cannot read content by CID. */
-  readonly reader?: Pick<JsonClient, 'content'> | undefined
-}
 
 /** The pins that an argument can mean, and the path that follows their name. */
 export interface Match {
@@ -266,7 +263,7 @@ export async function resolveTargets (
 /** Like `resolveTargets`, but also works with an upload token, which can read only its own published names. */
 export const resolveReadable = async (context: ReadContext, args: readonly string[]): Promise<readonly Target[]> =>
   await resolveTargets(context, args, timeoutOf(context.flags)).catch(async (error: unknown) => {
-    const { isForbidden, nameReader, ownNames } = await import('./upload-token.ts')
+    const { isForbidden, nameReader, ownNames } = await import('../../../client/upload-token.ts')
     if (!isForbidden(error) || !args.every(isName)) throw error
     const matches = await matchNames(context, args, ownNames)
     const targets = args.map((text) => {

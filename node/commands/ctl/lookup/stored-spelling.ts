@@ -1,7 +1,7 @@
 /** Finds a path in stored content whose names are in another Unicode form than the user typed. */
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { spellerOf, spellings } from '../../../../src/model/pin/name-matching.ts'
-import { type ContentSource, peek, whileReading } from '../content-source.ts'
+import { type ContentSource, peek, whileReading } from '../../../client/content-source.ts'
 
 interface Options {
   readonly signal: AbortSignal

@@ -7,11 +7,11 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { storedPath, type Target, versionPin } from '../../../client/named-pins.ts'
+import { findName } from '../../../client/send-version.ts'
 import { quoted } from '../../invocation.ts'
 import type { CtlContext } from '../command.ts'
-import { storedPath, versionPin } from './named-pins.ts'
-import { findName } from './requests.ts'
-import { explainMissing, type Target } from './resolve.ts'
+import { explainMissing } from './resolve.ts'
 
 /** How long the holders may take to report their versions, in ms. */
 const checkTimeout = 15_000

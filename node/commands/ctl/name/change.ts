@@ -2,19 +2,21 @@
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
-import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
+import { pathBelow, splitPath } from '../../../../src/content/ipfs/dag/path-below.ts'
 import { defaultSettings, headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { sendVersion } from '../../../client/send-version.ts'
+import { StoredPaths } from '../../../client/stored-paths.ts'
+import { selectVersion } from '../../../client/versions.ts'
 import { command, type CommandContext, type CtlContext, dashed, repeated, toggle, UsageError } from '../command.ts'
+import { mentionJob } from '../lookup/name-job.ts'
 import { printUndo, printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
-import { findGivenName, requireName, sendVersion } from '../lookup/requests.ts'
+import { findGivenName, requireName } from '../lookup/requests.ts'
 import { meaningsOf, pathRemovalAdvice } from '../lookup/resolve.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from '../publish/flags.ts'
 import { orShortVersion, reportVersion } from '../publish/outcome.ts'
-import { splitPath, StoredPaths } from '../publish/stored-paths.ts'
-import { selectVersion } from '../publish/versions.ts'
 import { destinationOf, editName, innerPath } from './path-edit.ts'
 import { findPath } from './path-log.ts'
 
@@ -50,6 +52,7 @@ export const rollback = command({
   run: async (context) => {
     const state = await requireName(context, context.args[0])
     await republish(context, state, selectVersion(context, state, context.args[1]))
+    await mentionJob(context, state.name)
   }
 })
 
@@ -142,6 +145,7 @@ async function removePaths (context: CommandContext<typeof rmFlags>): Promise<vo
     if (errorCodeOf(cause) !== 'content_shrunk') throw cause
     throw new UsageError('this would remove more than half of the content. To do so, use --allow-shrink', { cause })
   })
+  await mentionJob(context, state.name)
 }
 
 /** Splits `NAME@VERSION`, unless a name has exactly that text. */
@@ -191,6 +195,7 @@ With --path, it publishes a new version without that file or folder instead. Ear
     else if (version.cid === state.current.cid) {
       err(`Version ${versionId(next, versions)} is current now, and is ${next.shared ? 'shared' : 'not shared'}.\n`)
     }
+    if (version.cid === state.current.cid) await mentionJob(context, name)
     if (out.encoding === 'text') await printUndo(context, name, () => version.cid)
   }
 })

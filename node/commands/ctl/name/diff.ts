@@ -1,11 +1,11 @@
 /** `pinswarm name diff`. */
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { changesOfVersions, selectVersion } from '../../../client/versions.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, UsageError } from '../command.ts'
 import { requireName } from '../lookup/requests.ts'
 import { printChanges } from '../publish/print-changes.ts'
-import { changesOfVersions, selectVersion } from '../publish/versions.ts'
 
 export const diff = command({
   usage: '<NAME> [FROM] [TO]',

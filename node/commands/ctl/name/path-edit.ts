@@ -1,22 +1,23 @@
 /** Publishes a change to some paths of a name, for `name put`, `name mv` and `name rm --path`. */
 import type { UploadEntries } from '../../../../src/api/client/requests/upload.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
-import { countChanges } from '../../../../src/content/versions/changes.ts'
+import { commitChange } from '../../../../src/content/versions/commit.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
+import { withoutConflicts } from '../../../client/merge-heads.ts'
+import { sendVersion } from '../../../client/send-version.ts'
+import { StoredPaths } from '../../../client/stored-paths.ts'
+import { changesOfVersions, rootOf } from '../../../client/versions.ts'
+import type { Totals } from '../../../folders/disk/files.ts'
+import { brokenLinkNotes, isSite, storedSiteNotes } from '../../../folders/send/site-checks.ts'
 import { type CommandContext, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
-import { requireName, sendVersion } from '../lookup/requests.ts'
+import { requireName } from '../lookup/requests.ts'
 import { publishOptionsOf, type versionFlags } from '../publish/flags.ts'
-import { withoutConflicts } from '../publish/merge-heads.ts'
 import { orShortVersion, type Outcome, reportVersion } from '../publish/outcome.ts'
-import { brokenLinkNotes, isSite, storedSiteNotes } from '../publish/site-checks.ts'
-import { StoredPaths } from '../publish/stored-paths.ts'
-import { changesOfVersions, treeOf } from '../publish/versions.ts'
-import type { Totals } from '../upload/files.ts'
 
 type Context = CommandContext<typeof versionFlags>
 
@@ -32,9 +33,6 @@ export interface PathEdit {
   /** Prints further notes and warnings about the new version. */
   readonly check?: (version: NameVersion) => Promise<void>
 }
-
-/** The maximum number of attempts while other clients change the name. */
-const maxAttempts = 5
 
 /** Normalizes the path of a file or folder inside a name. Throws if it is the top folder. */
 export function innerPath (text: string): string {
@@ -79,9 +77,9 @@ async function report (
     if (isSite(version.name)) {
       const [stored, broken] = [new StoredPaths(context, version), [] as string[]]
       for (const path of links) if (!await stored.isServed(path)) broken.push(path)
-      printNotes(context, [...await storedSiteNotes(treeOf(context, version)), ...brokenLinkNotes(broken)])
+      printNotes(context, [...await storedSiteNotes(rootOf(context, version)), ...brokenLinkNotes(broken)])
     }
-    if (summary === undefined) return await countChanges(changesOfVersions(context, before?.current, version))
+    if (summary === undefined) return await toArray(changesOfVersions(context, before?.current, version))
     if (context.out.encoding === 'text') context.err(`${printable(summary)}\n`)
     return undefined
   }
@@ -103,31 +101,24 @@ export async function editName<State extends NameState | undefined, Edit extends
   found: State,
   prepare: (state: State | NameState) => Promise<Edit>
 ): Promise<{ readonly edit: Edit, readonly version: NameVersion }> {
-  let state: State | NameState = found
-  for (let attempt = 1;; attempt++) {
-    if (state !== undefined) state = await withoutConflicts(context, state)
-    const edit = await prepare(state)
+  return await commitChange<State | NameState, { edit: Edit, version: NameVersion }>(found, async (given) => {
+    const state = given && await withoutConflicts(context, given)
+    const edit = await prepare(state ?? given)
     const replaces = headsOf(state).map(({ cid }) => cid)
     const options = { ...publishOptionsOf(context.flags, state), ...edit.options, replaces }
     const outcome = await sendVersion(context, name, edit.source, options).catch(orShortVersion(context, name))
-      .catch((error: unknown) => {
-        if (errorCodeOf(error) !== 'heads_changed' || attempt === maxAttempts) throw error
-      })
-    if (outcome !== undefined) {
-      await report(context, edit, outcome, state)
-      return { edit, version: outcome.version }
-    }
+    await report(context, edit, outcome, state)
+    return { edit, version: outcome.version }
+  }, async (_, state) => {
     const latest = await requireName(context, name)
     if (state?.current.shared === true && !latest.current.shared) {
-      throw new UsageError(
-        'the name was unshared in the meantime, so nothing was published. Try again without --share'
-      )
+      throw new UsageError('the name was unshared in the meantime, so nothing was published. Try again without --share')
     }
     // The user chose --share for a new name, and not for the files of whoever created it first.
     if (state === undefined && context.flags.share && !latest.current.shared) {
       throw new UsageError('someone else created the name in the meantime without sharing it, so nothing was published')
     }
     context.err('The name was changed in the meantime. Applying the change to the new version.\n')
-    state = latest
-  }
+    return latest
+  })
 }

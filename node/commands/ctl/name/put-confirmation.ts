@@ -1,21 +1,22 @@
 /** Ends `name put --wait`: checks that the files are in the version that is current by then. */
-import type { CID } from 'multiformats/cid'
 import { errorText } from '../../../../src/base/component.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
+import { parentOf, pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
+import type { StoredNode } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { withoutConflicts } from '../../../client/merge-heads.ts'
+import { note } from '../../../client/notes.ts'
+import { findName } from '../../../client/send-version.ts'
+import { StoredPaths } from '../../../client/stored-paths.ts'
+import { changesOfVersions } from '../../../client/versions.ts'
+import { isStored, type PutCipher } from '../../../folders/put/cipher.ts'
+import type { Placement } from '../../../folders/put/placements.ts'
 import { quoted } from '../../invocation.ts'
 import { type CommandContext, UsageError } from '../command.ts'
-import { findName } from '../lookup/requests.ts'
 import type { versionFlags } from '../publish/flags.ts'
-import { withoutConflicts } from '../publish/merge-heads.ts'
 import { waitForVersion } from '../publish/outcome.ts'
-import { StoredPaths } from '../publish/stored-paths.ts'
-import { changesOfVersions } from '../publish/versions.ts'
-import { isStored, type PutCipher } from './put-encryption.ts'
-import type { Placement } from './put-entries.ts'
-import { printLine } from './put-report.ts'
 
 type Context = CommandContext<typeof versionFlags>
 
@@ -33,7 +34,7 @@ async function settledState (context: Context, { name, cid }: NameVersion): Prom
       context.signal.throwIfAborted()
       // The refusal says that nothing was published, which is true only of the merge.
       const reason = error instanceof UsageError ? error.cause ?? error : error
-      if (round === 0) printLine(context, `warning: someone else published at the same time: ${errorText(reason)}`)
+      if (round === 0) note(context, `warning: someone else published at the same time: ${errorText(reason)}`)
       return found
     })
     if (state.current.cid === safe) return state
@@ -67,18 +68,17 @@ export async function requireInCurrent (
   for (const { found, path } of placements) {
     if (found.kind === 'directory') continue
     const cid = await sent.cidAt(path)
-    const matches = async (other: CID | undefined): Promise<boolean> =>
-      other !== undefined
-      && (other.equals(cid)
-        || await isStored(cipher, found, { cid: other, blockGet: now.blockGet }, { signal: context.signal }))
-    if (await matches(await now.cidAt(path))) continue
+    const matches = async (other: StoredNode | undefined): Promise<boolean> =>
+      other !== undefined && (other.cid.equals(cid) || await isStored(cipher, found, other, { signal: context.signal }))
+    if (await matches(await now.nodeAt(path))) continue
     moved ??= await newPaths(context, published, state.current, now)
     let elsewhere = moved.get(cid?.toString())
-    for (const copy of elsewhere === undefined ? await now.copiesOf(path) : []) {
-      if (await matches(await now.cidAt(copy))) elsewhere = copy
+    for (const each of elsewhere === undefined ? await now.copiesOf(path) : []) {
+      const copy = pathBelow(parentOf(path), each)
+      if (await matches(await now.nodeAt(copy))) elsewhere = copy
     }
     if (elsewhere === undefined) missing.push(path)
-    else printLine(context, `Someone else changed ${path} in the meantime. Your file is now ${elsewhere}`)
+    else note(context, `Someone else changed ${path} in the meantime. Your file is now ${elsewhere}`)
   }
   if (missing.length === 0) return
   const cause = state.conflicts.some(({ cid }) => cid === published.cid)

@@ -6,13 +6,13 @@ import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
+import { isForbidden } from '../../../client/upload-token.ts'
 import { didYouMean, similarNames } from '../../cli/suggest.ts'
 import { quoted } from '../../invocation.ts'
 import { isYes, nextLine } from '../../prompt.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { askToConfirm, hasTerminal } from '../lists/lists.ts'
 import { matchNames, suggestionOr, withoutPrefix } from '../lookup/resolve.ts'
-import { isForbidden } from '../lookup/upload-token.ts'
 
 /** A token may be allowed to create a name, but not to list what exists. */
 function unlessForbidden (error: unknown): undefined {

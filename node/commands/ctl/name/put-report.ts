@@ -1,20 +1,17 @@
 /** Prints what `name put` has replaced or renamed, or what it would do. */
 import { plural } from '../../../../src/base/encoding/counts.ts'
-import { printable } from '../../../../src/base/encoding/printable.ts'
+import { splitPath } from '../../../../src/content/ipfs/dag/path-below.ts'
 import type { Change } from '../../../../src/content/versions/changes.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { checkLimits, settingsFor, validateOptions } from '../../../../src/features/publishing/publish-rules.ts'
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
+import { note } from '../../../client/notes.ts'
+import { type StoredPaths } from '../../../client/stored-paths.ts'
+import type { Placement } from '../../../folders/put/placements.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import { printChanges } from '../publish/print-changes.ts'
-import { splitPath, type StoredPaths } from '../publish/stored-paths.ts'
-import type { Placement } from './put-entries.ts'
-
-export function printLine ({ err }: CtlContext, line: string): void {
-  err(`${printable(line.toWellFormed())}\n`)
-}
 
 export const replacedPaths = (placements: readonly Placement[]): readonly string[] =>
   placements.flatMap(({ effect, path }) => effect === 'replaced' ? path : [])
@@ -23,7 +20,7 @@ export const replacedPaths = (placements: readonly Placement[]): readonly string
 export function printUncompared (context: CtlContext, placements: readonly Placement[]): void {
   const { length } = placements.filter(({ isUncompared }) => isUncompared)
   if (length === 0) return
-  printLine(
+  note(
     context,
     `${
       plural(length, 'stored file is encrypted, and counts', 'stored files are encrypted, and count')
@@ -41,21 +38,21 @@ export function printPlacements (
   for (const { path, effect, insteadOf, isUncompared } of placements) {
     if (insteadOf === undefined) continue
     const verb = effect === 'present' ? 'is already stored' : 'was stored'
-    printLine(context, `${insteadOf} ${isUncompared ? 'exists' : 'has other content'}, so your file ${verb} as ${path}`)
+    note(context, `${insteadOf} ${isUncompared ? 'exists' : 'has other content'}, so your file ${verb} as ${path}`)
   }
   printUncompared(context, placements)
   const replaced = replacedPaths(placements)
   const [first] = replaced
   if (first === undefined || before === undefined) return
-  for (const path of replaced) printLine(context, `Replaced ${path}`)
+  for (const path of replaced) note(context, `Replaced ${path}`)
   const earlier = `${before.name}@${versionId(before.current, [version, ...before.versions])}/${first}`
-  printLine(
+  note(
     context,
     `To get ${replaced.length === 1 ? 'the' : 'an'} earlier file back while its version is kept, run${
       replaced.length === 1 ? '' : ' for example'
     }: ${context.program} get ${version.recipientsHash === undefined ? '' : '--identity KEYFILE '}${quoted(earlier)}`
   )
-  printLine(context, 'To store a file beside a different one of the same name, use --keep-both.')
+  note(context, 'To store a file beside a different one of the same name, use --keep-both.')
 }
 
 /** Throws if a file would take the place of a folder, or the other way round, as a server would. */

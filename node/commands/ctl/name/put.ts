@@ -1,25 +1,48 @@
 /** `pinswarm name put`. */
 import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
-import { previewMerge } from '../../../../src/api/client/merge-heads.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { previewMerge } from '../../../../src/content/versions/merge/preview.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
-import { command, type CommandContext, toggle, UsageError } from '../command.ts'
+import { explainRefusal, localAuthor } from '../../../client/merge-heads.ts'
+import { note } from '../../../client/notes.ts'
+import { StoredPaths } from '../../../client/stored-paths.ts'
+import { rootOf } from '../../../client/versions.ts'
+import { realPathOf } from '../../../folders/disk/files.ts'
+import { type AttributeFlags, LocalWalk } from '../../../folders/disk/local-walk.ts'
+import { type PutCipher, requireRecipients } from '../../../folders/put/cipher.ts'
+import { placedEntries, placeEntries, type Placement, totalsOf } from '../../../folders/put/placements.ts'
+import { SourceScopes } from '../../../folders/record/source-scope.ts'
+import { attributeWarnings, resolveAttributes } from '../../../folders/send/attributes.ts'
+import { isSite } from '../../../folders/send/site-checks.ts'
+import { checkSources, type OpenSource, openSource, walkPolicy } from '../../../folders/send/source.ts'
+import { command, type CommandContext, repeated, toggle, UsageError, type Values } from '../command.ts'
+import { printNotes } from '../commands/share/targets.ts'
+import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
 import { hasTerminal } from '../lists/lists.ts'
 import { findGivenName } from '../lookup/requests.ts'
-import { resolveAttributes, warnOfAttributes } from '../publish/attributes.ts'
-import { publishOptionsOf, sourceFlags, versionFlags } from '../publish/flags.ts'
-import { type OpenSource, openSources } from '../publish/local/source.ts'
-import { explainRefusal, localAuthor, mergeAccess } from '../publish/merge-heads.ts'
-import { isSite } from '../publish/site-checks.ts'
-import { StoredPaths } from '../publish/stored-paths.ts'
-import { printNewCidsWarning } from '../publish/upload-version.ts'
+import { withoutPrefix } from '../lookup/resolve.ts'
+import { allowedHidden, publishOptionsOf, sourceFlags, versionFlags } from '../publish/flags.ts'
+import { printNewCidsWarning } from '../publish/print-plan.ts'
 import { destinationOf, editName, isWrittenAsFolder, type PathEdit } from './path-edit.ts'
 import { requireInCurrent } from './put-confirmation.ts'
-import { cipherFlags, cipherOf, type PutCipher, requireRecipients, requireUnmarked } from './put-encryption.ts'
-import { placedEntries, placeEntries, type Placement, totalsOf } from './put-entries.ts'
 import { askToReplace, nameToCreate } from './put-questions.ts'
-import { previewPlacements, printLine, printPlacements, replacedPaths } from './put-report.ts'
+import { previewPlacements, printPlacements, replacedPaths } from './put-report.ts'
+
+const cipherFlags = {
+  encryptTo: repeated('age1…', 'encrypt each file to this age public key; give all keys of the name'),
+  identity: { ...decryptFlags.identity, help: 'with --encrypt-to, a key file with which to recognize stored files' }
+} as const
+
+async function cipherOf (flags: Values<typeof cipherFlags> & { readonly share: boolean }): Promise<PutCipher> {
+  if (flags.encryptTo.length === 0) {
+    if (flags.identity.length > 0) throw new UsageError('--identity needs --encrypt-to')
+    return {}
+  }
+  if (flags.share) throw new UsageError('an encrypted name cannot be shared. Give either --encrypt-to or --share')
+  const encryption = await (await import('../../../folders/disk/encryption.ts')).encryptionTo(flags.encryptTo)
+  return { encryption, decryption: await decryptionOf(flags) }
+}
 
 const putFlags = {
   keepBoth: toggle('replace nothing; store a file under another name if a different one is at its path'),
@@ -46,6 +69,27 @@ function isLocalFile (path: string): boolean {
   } catch {
     return false
   }
+}
+
+async function openSources (
+  context: Context,
+  paths: readonly string[],
+  state: NameState | undefined,
+  attributes: AttributeFlags
+) {
+  const { args: [text = ''], flags, cipher } = context
+  const options = { ...flags, hidden: allowedHidden(flags, state) }
+  const walk = await LocalWalk.of({ ...flags, ...attributes }, walkPolicy(options))
+  const scopes = new SourceScopes(context, {
+    name: state?.name ?? withoutPrefix(text).normalize(),
+    state,
+    isEncrypted: cipher.encryption !== undefined,
+    allowPlaintext: flags.allowPlaintext
+  })
+  const sources: OpenSource[] = []
+  for (const path of paths) sources.push(await openSource(walk, path, await scopes.open(realPathOf(path))))
+  checkSources(context, walk, sources, options)
+  return { walk, sources, scopes }
 }
 
 /** Decides where the sources go in a state of the name. */
@@ -116,29 +160,31 @@ async function run (context: Context): Promise<void> {
   const { paths, target } = splitArguments(args)
   const state = await findGivenName(context, text)
   requireRecipients(context, cipher, state)
-  const attributes = await resolveAttributes(context, state)
-  const { walk, sources } = await openSources({ ...context, flags: { ...flags, ...attributes.flags } }, paths, state)
+  const attributes = await resolveAttributes(context, flags, state)
+  const { walk, sources, scopes } = await openSources(context, paths, state, attributes.flags)
   const { name, suggestion } = state === undefined
     ? await nameToCreate(context, text, { isConfirmed: flags.yes, isDryRun: flags.dryRun })
     : { name: state.name, suggestion: '' }
-  if (cipher.encryption === undefined) await requireUnmarked(context, name, sources, state)
   // If a pattern such as *.jpg matches two files, the second one is taken for the destination.
-  const mayBeTwo = sources[0].content.kind === 'file' && isLocalFile(target) && resolve(target) !== resolve(paths[0])
+  const mayBeTwo = sources[0]?.content.kind === 'file' && isLocalFile(target) && resolve(target) !== resolve(paths[0])
   if (mayBeTwo) {
-    printLine(context, `${target} is taken as the destination. To put both files, end the command with "/".`)
+    note(context, `${target} is taken as the destination. To put both files, end the command with "/".`)
   }
   let { keepBoth } = flags
   if (flags.dryRun) {
-    if (state === undefined) printLine(context, `This would create the name ${name}${suggestion}`)
+    if (state === undefined) note(context, `This would create the name ${name}${suggestion}`)
     else if (state.conflicts.length > 0) {
-      await previewMerge(mergeAccess(context, name), state, context.signal).catch(explainRefusal(context, name))
-      printLine(context, `This would first merge the conflicts of ${name}. The list ignores their files.`)
+      await previewMerge((version) => rootOf(context, version), state, context.signal).catch(
+        explainRefusal(context, name)
+      )
+      note(context, `This would first merge the conflicts of ${name}. The list ignores their files.`)
     }
     const planned = await plan(context, sources, target, state, keepBoth)
     const options = { ...publishOptionsOf(flags, state), recipientsHash: cipher.encryption?.recipientsHash }
     return await previewPlacements(context, name, { ...planned, state, options })
   }
-  const isOneFile = sources.length === 1 && sources[0].content.kind === 'file' && !mayBeTwo
+  await scopes.remember()
+  const isOneFile = sources.length === 1 && sources[0]?.content.kind === 'file' && !mayBeTwo
   const asks = hasTerminal() && !flags.yes && !isOneFile
   /** The files that the command may replace. One that someone else stores in the meantime is not among them. */
   let approved: Set<string> | undefined
@@ -154,8 +200,8 @@ async function run (context: Context): Promise<void> {
     }
     const prepared = editOf(context, name, placements, before)
     const check = async (published: NameVersion): Promise<void> => {
-      if (before === undefined) printLine(context, `Created the name ${name}${suggestion}`)
-      warnOfAttributes(context, attributes, published)
+      if (before === undefined) note(context, `Created the name ${name}${suggestion}`)
+      printNotes(context, attributeWarnings(attributes, published))
       await prepared.check?.(published)
     }
     return { ...prepared, options: { ...prepared.options, ...attributes.options }, check, placements }

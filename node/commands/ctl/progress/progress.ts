@@ -2,6 +2,7 @@
 import { formatCount } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { asObject, asText } from '../../../../src/base/encoding/go/json.ts'
+import type { Progress } from '../../../client/context.ts'
 import { humanBytes } from '../format/humanize.ts'
 
 const interval = 100
@@ -12,12 +13,6 @@ const drawBar = (done: number): string => `[${'#'.repeat(Math.floor(done * width
 
 /** Returns true if both stdout and stderr are terminals. */
 export const isInteractive = (): boolean => process.stdout.isTTY && process.stderr.isTTY
-
-export interface Progress {
-  readonly update: (bytes: number) => void
-  /** Erases the bar, so that other output can be printed. */
-  readonly clear: () => void
-}
 
 /** Creates an upload progress bar. `total` is the size in bytes, if known. */
 export function progressBar (

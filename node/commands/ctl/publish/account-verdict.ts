@@ -1,7 +1,6 @@
 /** Checks the copies of a version with an upload token, which sees only the state of the version. */
 import { accountClient, stateTexts } from '../../../../src/api/client/account.ts'
-import { NotSafeError, patience } from '../../../../src/api/client/verdict.ts'
-import { backoffTime } from '../../../../src/base/async/backoff.ts'
+import { NotSafeError } from '../../../../src/api/client/verdict.ts'
 import { within } from '../../../../src/base/async/signals.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { systemClock } from '../../../../src/base/component.ts'
@@ -11,21 +10,6 @@ import { type FileState, isShort } from '../../../../src/features/repair/invento
 import { DamageError } from '../command.ts'
 import { checkTimeout, type VerdictContext } from '../verdict.ts'
 import { withTimeout } from '../wait.ts'
-
-/** Returns true if an online machine has all of a version. Waits a few seconds for a copy that is in progress. */
-export async function isHeldInAccount (
-  { client, signal }: Pick<VerdictContext, 'client' | 'signal'>,
-  { name, cid }: NameVersion
-): Promise<boolean> {
-  return await within(systemClock, patience, { signal }, async (abort) => {
-    for (let attempt = 1;; attempt++) {
-      const files = await toArray(accountClient(client).files({ name, ...abort }))
-      const state = files.find(({ version }) => version === cid)?.state
-      if (state !== 'pending') return state === 'safe' || state === 'at_risk'
-      await systemClock.sleep(backoffTime(attempt, 100, 1000), abort)
-    }
-  }).catch(() => signal.throwIfAborted()) === true
-}
 
 /** Warns if a name has too few copies. A failed check is ignored, because the version is stored. */
 export async function warnInAccount (

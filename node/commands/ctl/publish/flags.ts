@@ -2,10 +2,12 @@
 import { settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { copiesFlag } from '../../copies.ts'
-import { ifGiven, integer, repeated, toggle, type Values } from '../command.ts'
+import { type CommandContext, ifGiven, integer, optional, repeated, toggle, type Values } from '../command.ts'
 import { duration } from '../flags/duration.ts'
-import { walkFlags } from '../upload/local-walk.ts'
+import { walkFlags } from '../flags/walk.ts'
+import { everyFlag } from '../jobs/flags.ts'
 import { waitFlags } from '../wait.ts'
+import { confirmFlag } from './decisions.ts'
 
 export const versionFlags = {
   share: toggle('make the new version public; required if the current version is shared'),
@@ -26,6 +28,31 @@ export const sourceFlags = {
     toggle('store modification times, which `get` restores; stays on until --preserve-mtime=false')
   )
 } as const
+
+export const publishFlags = {
+  name: optional('name', 'the name to publish to', 'n'),
+  site: optional('host', 'publish a website; short for `--name site:HOST --share`'),
+  every: everyFlag,
+  ...versionFlags,
+  merge: ifGiven(toggle("send only this folder's changes, and keep other people's; stays on until --merge=false")),
+  dryRun: toggle('list what would be added, changed and removed, and publish nothing'),
+  quiet: toggle('print only the CID of the content, and warnings', 'q'),
+  encryptTo: repeated(
+    'age1…',
+    'encrypt each file to this age public key; can be repeated, and stays on. Names and sizes stay visible'
+  ),
+  changeRecipients: toggle('turn encryption on for an existing name, or change its keys; uploads every file again'),
+  ...sourceFlags,
+  excludeBase: optional('folder', 'read the paths in patterns relative to this folder, instead of the working folder'),
+  unexclude: repeated('pattern|file', 'forget this --exclude or --ignore-file; can be repeated'),
+  allowShrink: toggle(
+    'accept an empty folder, less than half the size of the current version, or a merge that removes or replaces most files'
+  ),
+  confirm: confirmFlag,
+  full: toggle('read and upload every file, even if it seems unchanged, and compute all CIDs anew'),
+  maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
+} as const
+export type PublishContext = CommandContext<typeof publishFlags> & { readonly isQuiet: boolean }
 
 /** Returns the dotfile names that a shared version may contain: the names allowed earlier, plus `--allow-hidden`. */
 export const allowedHidden = ({ allowHidden }: VersionFlags, state: NameState | undefined): readonly string[] => [

@@ -6,30 +6,34 @@ import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { asInteger } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { type ChangeCounts, countsText } from '../../../../src/content/versions/changes.ts'
+import { type Change, countChanges, countsText } from '../../../../src/content/versions/changes.ts'
 import type { NameState, NameVersion, PublishResult } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
+import { findName, isShortUpload } from '../../../client/send-version.ts'
+import { usesUploadToken } from '../../../client/upload-token.ts'
+import type { Totals } from '../../../folders/disk/files.ts'
+import type { CtlContext } from '../command.ts'
 import { staleAddressNotes } from '../commands/share/ipns.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../lookup/address.ts'
-import { findName, type PublishContext } from '../lookup/requests.ts'
-import { usesUploadToken } from '../lookup/upload-token.ts'
 import { repairCopies } from '../repair-copies.ts'
-import type { Totals } from '../upload/files.ts'
 import { verdictError, verdictOf, warnIfShort, warnOfShortage } from '../verdict.ts'
-import { isShortUpload, waitUntilSafe } from '../wait.ts'
+import { waitUntilSafe } from '../wait.ts'
 import { waitInAccount, warnInAccount } from './account-verdict.ts'
 import type { VersionFlags } from './flags.ts'
+import { type Effects, printEffects } from './print-changes.ts'
 
 export interface Outcome extends PublishResult {
   readonly uploaded?: Totals
-  /** The number of changed files, by type of change. Omitted if the earlier version cannot be read. */
-  readonly changes?: ChangeCounts | undefined
+  /** The differences from the earlier version. Omitted if that cannot be read. */
+  readonly changes?: readonly Change[] | undefined
+  /** The files to name in the output. */
+  readonly effects?: Effects
   /** Set if the version was created, but its upload reached too few machines. */
   readonly uploadError?: Error
 }
 
-type Context = PublishContext & { readonly flags: VersionFlags }
+type Context = CtlContext & { readonly flags: VersionFlags, readonly isQuiet?: boolean }
 
 /**
  * Returns an error handler for an upload. A version that reached too few machines is published nevertheless. With
@@ -47,11 +51,11 @@ export const orShortVersion = (context: Context, name: string) => async (error: 
 /** Prints the result and, with `--wait`, waits for the copies. `before` is the name's earlier state, if known. */
 export async function reportVersion (
   context: Context,
-  { version, changed, uploaded = { files: 0, bytes: 0 }, changes, uploadError }: Outcome,
+  { version, changed, uploaded = { files: 0, bytes: 0 }, changes: all, effects = {}, uploadError }: Outcome,
   before: NameState | undefined
 ): Promise<void> {
   const { client, flags, out, err, signal, isQuiet = false } = context
-  const { name, size, cid } = version
+  const [{ name, size, cid }, changes] = [version, all && await countChanges(all)]
   // The version exists by now, so a failure to find its address must not fail the command.
   const info = version.shared
     ? await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined)
@@ -74,7 +78,10 @@ export async function reportVersion (
     },
     () => (isQuiet ? [version.content] : lines).map((line) => `${printable(line)}\n`).join('')
   )
-  if (changes !== undefined && out.encoding === 'text' && !isQuiet) err(`${countsText(changes)}\n`)
+  if (out.encoding === 'text' && !isQuiet) {
+    printEffects(context, name, effects, false)
+    if (changes !== undefined) err(`${countsText(changes)}\n`)
+  }
   // A rollback to a conflict keeps that conflict's content.
   const conflicts = (before?.conflicts ?? []).filter(({ content }) => content !== version.content)
     .map((each) => versionId(each, before?.versions))
@@ -98,14 +105,14 @@ export async function waitForVersion (context: Context, version: NameVersion, up
   await waitUntilSafe(context, cid, { limit, timeout: context.flags.waitTimeout, isUploaded: true, uploadError })
 }
 
-const minimumOf = async ({ client, signal }: PublishContext, cid: string): Promise<number> =>
+const minimumOf = async ({ client, signal }: CtlContext, cid: string): Promise<number> =>
   asInteger((await client.allocation(cid, { signal }))['replication_factor_min'], 'replication_factor_min')
 
 /**
  * Fails for an unchanged version if its upload would have failed, so that repeating a failed command does not report
  * success. An upload of content that is kept everywhere only skips the machines that are down.
  */
-async function requireUploaded (context: PublishContext, cid: string): Promise<void> {
+async function requireUploaded (context: CtlContext, cid: string): Promise<void> {
   const verdict = await verdictOf(context, [cid])
   const error = verdictError(verdict)
   if (verdict === undefined || error === undefined) return

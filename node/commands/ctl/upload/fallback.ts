@@ -13,8 +13,8 @@ import { UnixFsImport } from '../../../../src/content/adder/unixfs-import.ts'
 import { keptOptions, laterExpiry } from '../../../../src/model/pin/kept-options.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
+import { streamedEntries } from '../../../folders/disk/files.ts'
 import type { CtlContext } from '../command.ts'
-import { streamedEntries } from './files.ts'
 
 /** Computes the CID that the peer will give to the upload. */
 async function rootOf (

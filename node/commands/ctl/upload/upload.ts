@@ -6,11 +6,13 @@ import { errorText } from '../../../../src/base/component.ts'
 import { splitCredentials } from '../../../../src/base/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { onDisk, reasonOf, statOf, type Totals } from '../../../folders/disk/files.ts'
+import type { LocalSource, LocalWalk, ReadOptions } from '../../../folders/disk/local-walk.ts'
+import { isSameFile } from '../../../folders/disk/same-file.ts'
+import type { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
 import { quoted } from '../../../system/shell.ts'
 import { UsageError } from '../command.ts'
-import { haveSameContent, onDisk, reasonOf, statOf, type Totals } from './files.ts'
-import type { LocalSource, LocalWalk, ReadOptions } from './local-walk.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
 
@@ -85,6 +87,7 @@ interface SourceOptions {
   /** If false, errors have the text of the Go implementation. */
   readonly isPinswarm: boolean
   readonly walk: LocalWalk
+  readonly scopes: SourceScopes
 }
 
 /** Formats a source for error messages, without URL credentials. */
@@ -92,10 +95,13 @@ const shown = ({ path }: Source): string => isUrl(path) ? splitCredentials(path)
 
 async function isSame (one: Source, other: Source): Promise<boolean> {
   if (one.identity === other.identity) return true
-  return one.local !== undefined && other.local !== undefined && await haveSameContent(one.path, other.path)
+  return one.local !== undefined && other.local !== undefined && await isSameFile(one.path, other.path)
 }
 
-function sourceOf (given: string, { stdinName, recursive, isPinswarm, walk }: SourceOptions): Source {
+async function sourceOf (
+  given: string,
+  { stdinName, recursive, isPinswarm, walk, scopes }: SourceOptions
+): Promise<Source> {
   if (given === '-') return { path: given, name: stdinName, identity: given }
   if (isUrl(given)) return { path: given, name: nameOfUrl(given), identity: given }
   const path = recoverPath(given)
@@ -108,7 +114,8 @@ function sourceOf (given: string, { stdinName, recursive, isPinswarm, walk }: So
     )
   }
   const identity = `${stats.dev} ${stats.ino}`
-  return { path, name: basename(resolve(path)), identity, local: walk.open(path), isLink: stats.isSymbolicLink() }
+  const local = walk.open(path, path, await scopes.open(path))
+  return { path, name: basename(resolve(path)), identity, local, isLink: stats.isSymbolicLink() }
 }
 
 /** Returns a warning if the source is a symbolic link, because the content behind it is not stored. */
@@ -135,7 +142,7 @@ export async function sourcesOf (
 ): Promise<readonly Source[]> {
   const sources = new Map<string, Source>()
   for (const path of paths) {
-    const source = sourceOf(path, options)
+    const source = await sourceOf(path, options)
     const other = sources.get(source.name)
     if (other === undefined) sources.set(source.name, source)
     else if (!await isSame(other, source)) {

@@ -4,13 +4,9 @@ import type { AbortOptions, Clock } from '../../../base/component.ts'
 import { errorText } from '../../../base/component.ts'
 import { errorCodeOf } from '../../../base/error-codes.ts'
 import { missingCopiesIn } from '../../../base/foreign-errors.ts'
+import { commitChange } from '../../../content/versions/commit.ts'
 import { headsOf } from '../../../content/versions/history.ts'
-import {
-  HeadsChangedError,
-  type NameHeads,
-  type NameVersion,
-  type PublishResult
-} from '../../../content/versions/names.ts'
+import { type NameHeads, type NameVersion, type PublishResult } from '../../../content/versions/names.ts'
 import { ApiError } from '../../errors.ts'
 import type { NameCalls } from '../names.ts'
 import { newRequestId } from '../requests/request-id.ts'
@@ -34,7 +30,6 @@ interface UpdateComponents {
   readonly untilStored: (cid: string, options: AbortOptions) => Promise<unknown>
 }
 
-const maxAttempts = 10
 /** How many times `findResult` polls for the published version after a lost response, and the interval in ms. */
 const [lookups, lookupInterval] = [20, 500]
 /** How long to wait for a server to report its copy of a version with too few copies, in ms. */
@@ -86,8 +81,7 @@ export async function updateName (
     }
   }
 
-  let heads = headsOf(await readHeads(name, { signal }))
-  for (let attempt = 1;; attempt++) {
+  async function publish (heads: readonly NameVersion[], attempt: number): Promise<PublishResult> {
     const replaces = heads.map(({ cid }) => cid)
     const content = await updater(heads)
     try {
@@ -98,9 +92,9 @@ export async function updateName (
       if (isStreamFailure(error)) throw error
       if (isOutcomeUnknown(error)) return await findResult(error)
       if (errorCodeOf(error) === 'fewer_copies') return await confirmResult(error)
-      if (!(error instanceof HeadsChangedError) || attempt === maxAttempts) throw error
-      // Retry without a backoff, because the server makes other updates of this name wait for the next attempt.
-      heads = error.heads
+      throw error
     }
   }
+
+  return await commitChange(headsOf(await readHeads(name, { signal })), publish, ({ heads }) => heads)
 }

@@ -37,7 +37,7 @@ export function safeFileName (text: string): string {
 }
 
 /** Returns a key that is equal for all names that a common file system may treat as the same. */
-const folded = (name: string): string =>
+export const foldedName = (name: string): string =>
   name.normalize('NFKD').toLowerCase().toUpperCase().replace(/(?<![. ])[. ]+$/, '')
 
 /** The names of the entries of one stored folder. */
@@ -46,12 +46,12 @@ export class FolderNames {
   readonly #counts = new Map<string, number>()
 
   constructor (names: Iterable<string> = []) {
-    for (const name of names) this.#counts.set(folded(name), (this.#counts.get(folded(name)) ?? 0) + 1)
+    for (const name of names) this.#counts.set(foldedName(name), (this.#counts.get(foldedName(name)) ?? 0) + 1)
   }
 
   /** Returns true if no other entry has a name that a file system could confuse with this one. */
   isUnique (name: string): boolean {
-    return this.#counts.get(folded(name)) === 1
+    return this.#counts.get(foldedName(name)) === 1
   }
 
   /**
@@ -60,11 +60,11 @@ export class FolderNames {
    */
   addPortably (name: string): string | undefined {
     // Bytes that are not valid UTF-8 are kept, because Windows reads them in its legacy encoding.
-    if (name === '' || !isWindowsName(name.toWellFormed()) || !fits(name) || this.#counts.has(folded(name))) {
+    if (name === '' || !isWindowsName(name.toWellFormed()) || !fits(name) || this.#counts.has(foldedName(name))) {
       const [substitute] = this.substitutesOf(name, 0)
       return substitute
     }
-    this.#counts.set(folded(name), 1)
+    this.#counts.set(foldedName(name), 1)
     return name
   }
 
@@ -77,8 +77,8 @@ export class FolderNames {
     for (let attempt = 0; attempt < maxSubstitutes; attempt++) {
       const hash = toHex(sha256(bytesOfName(`${repetition} ${attempt} ${name}`)))
       const substitute = marked(sanitized(name), `~${hash.slice(0, 8)}`, maxSubstituteBytes)
-      if (this.#counts.has(folded(substitute))) continue
-      this.#counts.set(folded(substitute), 1)
+      if (this.#counts.has(foldedName(substitute))) continue
+      this.#counts.set(foldedName(substitute), 1)
       yield substitute
     }
   }

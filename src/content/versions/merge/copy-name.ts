@@ -42,3 +42,24 @@ export function copyFinder (names: Iterable<string>): (name: string) => readonly
     return Array.from(new Set([...byOriginal.get(name.normalize()) ?? [], ...others]), ({ copy }) => copy)
   }
 }
+
+/** What a folder has under a name, compared with the file that needs a place. */
+export type Occupant = 'none' | 'same' | 'other'
+
+/**
+ * Chooses the name of a file whose own name is taken by other content. If one of the `earlier` copies, or a copy with
+ * this label, already has its bytes, that copy is returned with `isPresent`.
+ */
+export async function placeCopy (
+  name: string,
+  label: CopyLabel,
+  earlier: readonly string[],
+  occupantOf: (copy: string) => Promise<Occupant>
+): Promise<{ readonly copy: string, readonly isPresent: boolean }> {
+  for (const copy of earlier.toSorted()) if (await occupantOf(copy) === 'same') return { copy, isPresent: true }
+  for (const names = copyNames(name, label);;) {
+    const copy = names.next().value
+    const occupant = await occupantOf(copy)
+    if (occupant !== 'other') return { copy, isPresent: occupant === 'same' }
+  }
+}

@@ -17,6 +17,8 @@ export interface EditPlan {
 }
 
 export interface PlanOptions {
+  /** Moves an entry that has kept its CID, instead of adding it again. @default true */
+  readonly moves?: boolean
   /**
    * Also moves a renamed folder whose CID differs or is unknown, if one of its files is unchanged. That reads all removed
    * folders.
@@ -62,7 +64,9 @@ export async function planEdit (current: Entries, wanted: Entries, options: Plan
       }
       if (from !== undefined) remove.add(oldPath)
       if (to !== undefined) added.set(path, to)
-      else if (from?.cid !== undefined) movable.set(from.cid.toString(), { node: from, oldPath, from: path })
+      else if (from?.cid !== undefined && options.moves !== false) {
+        movable.set(from.cid.toString(), { node: from, oldPath, from: path })
+      }
     }
   }
 

@@ -1,6 +1,6 @@
-/** The trees that a merge reads and builds. A stored folder is read only when its entries are needed. */
+/** The trees that comparisons and merges read and build. A stored folder is read only when its entries are needed. */
 import * as dagPb from '@ipld/dag-pb'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { compareBytes } from '../../../base/encoding/bytes.ts'
 import { DecodeError } from '../../../base/errors.ts'
 import { inlineBlock } from '../../../model/blocks/block.ts'
@@ -11,7 +11,7 @@ import { directoryLinks } from '../../ipfs/dag/content-reader.ts'
 import { fileContent } from '../../ipfs/dag/file-content.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
 import { type FilePart, type UnixFsNode, unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
-import { isEntryName } from '../changes.ts'
+import type { VersionRecord } from '../names.ts'
 
 export type Entries = ReadonlyMap<string, TreeNode>
 
@@ -44,6 +44,17 @@ export async function nodeAt (root: TreeNode | undefined, path: string): Promise
   for (const name of path === '' ? [] : path.split('/')) node = (await node?.entries())?.get(name)
   return node
 }
+
+const isEntryName = (name: string): boolean => !/^\.{0,2}$|[/\0]/.test(name)
+
+class InvalidFolderError extends DecodeError {}
+
+/** Like `node.entries()`, but treats a folder with an invalid or repeated entry name as a file. */
+export const validEntriesOf = async (node: TreeNode | undefined): Promise<Entries | undefined> =>
+  await node?.entries().catch((error: unknown) => {
+    if (error instanceof InvalidFolderError) return undefined
+    throw error
+  })
 
 /** The bytes of a file, or the target of a symbolic link. */
 export type StoredContent =
@@ -104,13 +115,17 @@ export class StoredNode implements TreeNode, Linked {
     const entries = new Map<string, StoredNode>()
     for await (const { name, cid, size } of directoryLinks(node, this.#read, {})) {
       if (entries.has(name) || !isEntryName(name)) {
-        throw new DecodeError(`the folder ${this.cid} has an invalid or repeated entry name`)
+        throw new InvalidFolderError(`the folder ${this.cid} has an invalid or repeated entry name`)
       }
       entries.set(name, new StoredNode({ cid, size: Number(size) }, this.blockGet))
     }
     return entries
   }
 }
+
+/** Returns the top folder or the file of a version. `blockGet` must have its own abort signal. */
+export const contentOf = ({ content, size }: Pick<VersionRecord, 'content' | 'size'>, blockGet: BlockGet): StoredNode =>
+  new StoredNode({ cid: CID.parse(content), size }, blockGet)
 
 /** Compares two streams of the same length, and stops at the first difference. */
 async function haveSameChunks (one: AsyncGenerator<Uint8Array>, other: AsyncGenerator<Uint8Array>): Promise<boolean> {

@@ -4,7 +4,7 @@
  */
 import { mapInOrder } from '../../../base/async/concurrently.ts'
 import { pathBelow } from '../../ipfs/dag/path-below.ts'
-import { copyFinder, type CopyLabel, copyNames } from './copy-name.ts'
+import { copyFinder, type CopyLabel, placeCopy } from './copy-name.ts'
 import { type Entries, folderOf, isIdentical, namesIn, type TreeNode } from './nodes.ts'
 
 export interface Sides<T> {
@@ -109,13 +109,12 @@ class Merge {
     node: TreeNode,
     earlier: readonly string[]
   ): Promise<string> {
-    for (const copy of await node.entries() === undefined ? earlier.toSorted() : []) {
-      if (await this.#isSame(entries.get(copy), node)) return copy
-    }
-    const names = copyNames(name, this.#options.label)
-    let copy = names.next().value
-    while (entries.has(copy)) copy = names.next().value
-    entries.set(copy, node)
+    const isFile = await node.entries() === undefined
+    const { copy, isPresent } = await placeCopy(name, this.#options.label, earlier, async (each) => {
+      if (!entries.has(each)) return 'none'
+      return isFile && await this.#isSame(entries.get(each), node) ? 'same' : 'other'
+    })
+    if (!isPresent) entries.set(copy, node)
     return copy
   }
 }

@@ -9,10 +9,10 @@ import { accountRoutes } from '../../../../src/api/routes/account.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import { FragileStore } from '../../../chaos/simulation/fragile-store.ts'
+import { Family, Person, textsIn } from '../../folders/family.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 import type { RunResult } from '../run-in-process.ts'
-import { Family, Person, textsIn } from './folder-base/family.ts'
 
 const name = 'users/ana/docs'
 

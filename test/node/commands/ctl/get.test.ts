@@ -20,8 +20,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { download } from '../../../../node/commands/ctl/download/download.ts'
-import type * as uploadFiles from '../../../../node/commands/ctl/upload/files.ts'
+import type * as uploadFiles from '../../../../node/folders/disk/files.ts'
+import { download } from '../../../../node/folders/receive/download.ts'
 import type { RemoteNode } from '../../../../src/api/client/content.ts'
 import { openApiOf } from '../../../../src/api/openapi-document.ts'
 import { bytesOfName } from '../../../../src/base/encoding/file-names.ts'
@@ -39,7 +39,7 @@ import { ctlFor } from './peer.ts'
  * rejects some characters and removes final dots, as Linux does on FAT.
  */
 const disk = vi.hoisted(() => ({ isInsensitive: false, isFat: false }))
-vi.mock('../../../../node/commands/ctl/upload/files.ts', async (original) => {
+vi.mock('../../../../node/folders/disk/files.ts', async (original) => {
   const actual = await original<typeof uploadFiles>()
   const fold = (name: string): string => name.toLowerCase().normalize('NFC')
   function resolve (folder: string, given: string): string {

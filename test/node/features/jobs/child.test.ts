@@ -18,6 +18,7 @@ async function run (code: string, options: ChildOptions = {}, firstArgs?: readon
     firstArgs,
     signal: abort.signal,
     logs: [log],
+    onNotice: () => {},
     onProgress: () => abort.abort(new Error('stopped'))
   })
   return { ...result, folder, lines: (await readLines(log))?.lines.map(({ text }) => text) ?? [] }

@@ -1,15 +1,13 @@
 /** Lists the files that differ between two versions, as `pinswarm name diff` does. */
-import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
 import {
   type Change,
   changePath,
   changesBetween,
   countChanges,
-  countsText,
-  storedTree,
-  type Tree
+  countsText
 } from '../../../../src/content/versions/changes.ts'
+import { contentOf } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { blockReader } from '../../content/blocks.ts'
 import type { Session } from '../../session/session.ts'
@@ -26,9 +24,8 @@ const tones = { added: 'good', changed: 'busy', removed: 'bad' } as const
 
 async function loadChanges ({ session: { client }, from, to }: ChangesProps, signal: AbortSignal) {
   const blockGet = blockReader(client, { signal })
-  const treeOf = ({ content }: NameVersion): Tree => storedTree(CID.parse(content), blockGet, { signal })
   const shown: Change[] = []
-  const counts = await countChanges(changesBetween(treeOf(from), treeOf(to)), (change) => {
+  const counts = await countChanges(changesBetween(contentOf(from, blockGet), contentOf(to, blockGet)), (change) => {
     if (shown.length < maxShown) shown.push(change)
   })
   return { shown, counts }

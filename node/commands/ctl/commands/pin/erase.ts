@@ -25,6 +25,9 @@ const keptText = (versions: readonly NameVersion[]): string =>
 const sharedNote =
   'Everything is erased, except for the blocks that other files or versions also use. That is usual for a version of a name. If none of those has the unwanted content, nothing is left to do.\n'
 
+const trashNote =
+  'Folders that merge may still have the files, also in .pinswarm/trash. To empty that, run "get --update --empty-trash" in each.\n'
+
 export const pinErase = command({
   usage: '<NAME|CID>…',
   description:
@@ -33,7 +36,9 @@ undone. Remove the files with "pin rm" first. Other removed files stay restorabl
 NAME@VERSION, which must match exactly one file.
 
 Each machine on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
-offline machines, kubo, Go peers, earlier releases and browser tabs, and to blocks that another file uses.`,
+offline machines, kubo, Go peers, earlier releases and browser tabs, and to blocks that another file uses.
+
+Local folders keep their files. A folder that merges also keeps replaced ones in its trash, which \`get --update --empty-trash\` empties.`,
   examples: [['pin erase QmT78z…', 'erase a removed file']],
   flags: {},
   run: async (context) => {
@@ -61,6 +66,7 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
     const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
     const isOnlyShared = left === incomplete && reasons.size === 1 && reasons.has('shared')
     if (isOnlyShared) err(sharedNote)
+    if (keeping.size > 0) err(trashNote)
     if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
   }
 })

@@ -4,10 +4,10 @@ import { errorText } from '../../../../../src/base/component.ts'
 import { errorCodeOf } from '../../../../../src/base/error-codes.ts'
 import { shortList } from '../../../../../src/base/format-list.ts'
 import { settingsOf } from '../../../../../src/content/versions/history.ts'
+import { sourceOf } from '../../../../client/content-source.ts'
+import { findName } from '../../../../client/send-version.ts'
 import { quoted } from '../../../invocation.ts'
 import type { CtlContext } from '../../command.ts'
-import { sourceOf } from '../../content-source.ts'
-import { findName } from '../../lookup/requests.ts'
 
 /** Finds the topmost folder that has hidden entries which the name does not allow. */
 async function findHidden (context: CtlContext, name: string, content: string) {

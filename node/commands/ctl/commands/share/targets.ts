@@ -15,11 +15,11 @@ import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { segmentsOf } from '../../../../../src/content/sites/redirects.ts'
 import { sitePrefix } from '../../../../../src/content/versions/syntax.ts'
 import { type Shareable, shareableOf } from '../../../../../src/features/sharing/titles.ts'
+import { pinOf } from '../../../../client/named-pins.ts'
 import { wrap } from '../../../cli/wrap.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
 import { parseCid } from '../../ids.ts'
-import { pinOf } from '../../lookup/named-pins.ts'
 import { isName, resolveTargets } from '../../lookup/resolve.ts'
 
 export async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {

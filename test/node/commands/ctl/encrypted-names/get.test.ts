@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { FolderBase } from '../../../../../node/commands/ctl/folder-base/folder-base.ts'
-import { textsIn } from '../folder-base/family.ts'
+import { RecordStore } from '../../../../../node/folders/record/store.ts'
+import { textsIn } from '../../../folders/family.ts'
 import { failure } from '../publish/publisher.ts'
 import { customer, longText, vault } from './vault.ts'
 
@@ -15,7 +15,10 @@ async function setUp () {
   const update = async (keyFile = tools.key.file, ...flags: string[]) =>
     await tools.run('get', '--update', 'docs', '-o', `${out}/.`, '-i', keyFile, ...flags)
   const baseOf = async (path: string) =>
-    await FolderBase.open({ environment: tools.env, err: () => {} }, 'docs', realpathSync(path), await tools.state())
+    (await RecordStore.open(
+      { environment: tools.env },
+      { name: 'docs', path: realpathSync(path), state: await tools.state() }
+    )).record
   return { ...tools, out, update, baseOf }
 }
 
@@ -119,7 +122,7 @@ it('marks each decrypted folder, and remembers only recipients that are keys of 
   const { store, run, succeed, key, other, out, at, update, baseOf } = await setUp()
   const first = await store(files)
   await succeed('get', 'docs', '-i', key.file, '-i', other.file, '-o', out)
-  const { recipients, entries } = await baseOf(out)
+  const { recipients, base: entries } = await baseOf(out)
   expect([recipients, entries.get('a')?.digest]).toEqual([[key.recipient], expect.stringMatching(/^3:/)])
   await store(files, { to: [key, other] })
   expect(await update(key.file, '-i', other.file)).toMatchObject({ code: 0 })
@@ -130,7 +133,7 @@ it('marks each decrypted folder, and remembers only recipients that are keys of 
   ) {
     const path = at(`copy${index}`)
     await succeed('get', ...source, '-i', key.file, '-o', path)
-    expect(await baseOf(path)).toMatchObject({ isEncrypted: true, recipients: undefined })
+    expect(await baseOf(path)).toMatchObject({ recipients: [] })
     expect(await run('name', 'put', 'plain', path)).toMatchObject(failure('not stored as plaintext'))
   }
   expect(readFileSync(join(out, 'a'), 'utf8')).toBe('one')

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
-import { textsIn } from '../folder-base/family.ts'
+import { textsIn } from '../../../folders/family.ts'
 import { failure } from '../publish/publisher.ts'
 import { customer, longText, vault } from './vault.ts'
 

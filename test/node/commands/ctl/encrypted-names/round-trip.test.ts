@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { textsIn } from '../folder-base/family.ts'
+import { textsIn } from '../../../folders/family.ts'
 import { failure } from '../publish/publisher.ts'
 import { customer, longText, vault } from './vault.ts'
 
@@ -37,6 +37,7 @@ it('restores a lost base with get --update, and asks for the keys of other recip
   const recipients = ['--encrypt-to', key.recipient, '--encrypt-to', other.recipient]
   await publish(files, ...recipients)
   for (const home of Object.values(env)) rmSync(join(home, 'pinswarm'), { recursive: true })
+  rmSync(join(folder, '.pinswarm'), { recursive: true })
   await succeed('get', '--update', 'docs', '-i', key.file, '-o', folder)
   await unchangedBy(async () => {
     expect(await run('publish', folder, '--name', 'docs')).toMatchObject(failure('does not know its keys'))

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { StallNotice, withWaitNotice } from '../../../../../node/commands/ctl/stall-notice.ts'
+import { StallNotice, withWaitNotice } from '../../../../../node/client/stall-notice.ts'
 import { toArray } from '../../../../../src/base/async/to-array.ts'
 
 test('a download reports once that the server sends nothing, but not that its reader is slow', async () => {

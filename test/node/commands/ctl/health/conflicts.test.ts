@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Family } from '../folder-base/family.ts'
+import { Family } from '../../../folders/family.ts'
 
 it('status lists a name for as long as it has a conflict', async () => {
   const family = await Family.start()

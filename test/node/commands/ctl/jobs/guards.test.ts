@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runClient } from '../../../../../node/commands/client.ts'
 import { watchingProgress } from '../../../../../node/system/progress-channel.ts'
 import { CodedError } from '../../../../../src/base/error-codes.ts'
+import { interceptMessages } from '../../../folders/job-messages.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'
 import { failure, publisher } from '../publish/publisher.ts'
 
@@ -15,19 +16,6 @@ interface RunOptions {
   /** The number of the step at which the run is aborted. */
   readonly abortAt?: number
   readonly onStep?: () => void
-}
-
-/** Collects the messages to a job's server. The test runner uses the same channel, but sends no strings. */
-function interceptMessages (): string[] {
-  const [messages, original] = [[] as string[], Reflect.get(process, 'send') as (...args: unknown[]) => boolean]
-  Reflect.set(
-    process,
-    'send',
-    (message: unknown, ...rest: unknown[]) =>
-      typeof message === 'string' ? messages.push(message) > 0 : original.call(process, message, ...rest)
-  )
-  onTestFinished(() => void Reflect.set(process, 'send', original))
-  return messages
 }
 
 async function jobs () {
@@ -125,13 +113,13 @@ describe('a later run of publish', () => {
   })
 
   it('fails if the base is damaged, is missing or cannot be saved', async () => {
-    const { first, repeat, write, env, state } = await jobs()
+    const { first, repeat, write, env, folder, state } = await jobs()
     await first('--merge')
     await write({ b: 'two' })
-    const bases = join(env.XDG_STATE_HOME, 'pinswarm', 'folders')
-    for (const file of await readdir(bases)) await writeFile(join(bases, file), 'damaged')
+    const [bases, records] = [join(env.XDG_STATE_HOME, 'pinswarm', 'folders'), join(folder, '.pinswarm')]
+    for (const file of await readdir(records)) await writeFile(join(records, file), 'damaged')
     expect(await repeat()).toMatchObject(refused('is damaged, so nothing was published'))
-    await rm(bases, { recursive: true })
+    await rm(records, { recursive: true })
     expect(await repeat()).toMatchObject(refused('is missing, so nothing was published'))
     await rm(bases, { recursive: true })
     await writeFile(bases, '')

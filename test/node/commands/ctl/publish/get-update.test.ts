@@ -19,7 +19,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module'
 import { basename, join } from 'node:path'
 import { afterEach, expect, it, vi } from 'vitest'
-import { partialDownloadOf, partialPathIn } from '../../../../../node/commands/ctl/partial.ts'
+import { partialDownloadOf, partialPathIn } from '../../../../../node/folders/disk/partial.ts'
 import type { ClusterPeer } from '../../../../../src/cluster/peer.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'
 import { failure, publisher } from './publisher.ts'

@@ -76,7 +76,9 @@ it('lists the same changes in a dry run, in the counts of the real run, and in n
     stderr: `${counts}This was a dry run, so nothing was published.\n`
   })
   expect(await state()).toEqual(before)
-  expect((await run('publish', folder, '-n', 'docs')).stderr).toBe(counts)
+  expect((await run('publish', folder, '-n', 'docs')).stderr).toBe(
+    `Removed: kind, old/a, old/b/c\nReplaced: text\n${counts}`
+  )
 
   const same = await resolvePath(`${first.version.content}/same`, async (cid) => await connector.blockGet(cid))
   const reads = vi.spyOn(connector, 'blockGet')
@@ -90,7 +92,7 @@ it('lists the same changes in a dry run, in the counts of the real run, and in n
 
   const back = ['publish', first.version.content, '-n', 'docs']
   expect((await run(...back, '--dry-run')).stdout).toContain('removed  new/large\n')
-  expect((await run(...back)).stderr).toBe(counts)
+  expect((await run(...back)).stderr).toBe(`Removed: empty/, kind/now, new/large\nReplaced: text\n${counts}`)
   expect((await run('publish', folder, '-n', 'docs', '--full')).stderr).toContain(counts)
 })
 

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { decryptionWith, encryptionTo } from '../../../../../node/commands/ctl/encryption.ts'
-import { chunksOf } from '../../../../../node/commands/ctl/upload/files.ts'
+import { decryptionWith, encryptionTo } from '../../../../../node/folders/disk/encryption.ts'
+import { chunksOf } from '../../../../../node/folders/disk/files.ts'
 import { openApiOf } from '../../../../../src/api/openapi-document.ts'
 import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { has, needs } from '../../../../prerequisites.ts'
@@ -144,7 +144,7 @@ test.runIf(has('age'))(`exchanges files with the age program in both directions$
   const recipient = execFileSync('age-keygen', ['-y', key], { encoding: 'utf8' }).trim()
   for (const text of [0, chunk, 5 * chunk + 1].map(textOf)) {
     const plain = write('plain', text)
-    await ctl('get', '-o', at('stored'), await add('--encrypt-to', recipient, plain))
+    await ctl('get', '--overwrite', '-o', at('stored'), await add('--encrypt-to', recipient, plain))
     expect(execFileSync('age', ['--decrypt', '-i', key, at('stored')], { encoding: 'utf8' })).toBe(text)
     const cid = await add(write('from-age', execFileSync('age', ['-r', recipient, plain])))
     expect(await ctl('cat', '--identity', key, cid)).toEqual({ code: 0, out: text, error: '' })

@@ -2,7 +2,7 @@
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { LocalWalk } from '../../../../../node/commands/ctl/upload/local-walk.ts'
+import { LocalWalk } from '../../../../../node/folders/disk/local-walk.ts'
 import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { seeded } from '../../../../src/cluster/test-cluster.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'

@@ -1,0 +1,39 @@
+/** Tells a command that it runs as a job, and lets it report to its server. */
+import type { Environment } from '../../src/config/config.ts'
+import type { PublishOptions } from '../../src/content/versions/names.ts'
+import { intervalVariable, type JobMessage, runVariable } from '../features/jobs/job.ts'
+
+export interface JobRun {
+  /** False if nobody watches the run. */
+  readonly isFirst: boolean
+  /** The job's interval in ms. */
+  readonly interval: number
+  readonly report: (message: JobMessage) => void
+}
+
+const progressInterval = 1000
+
+/** Returns undefined unless a server has started this process as a job. */
+export function jobRunOf (environment: Environment): JobRun | undefined {
+  if (environment[runVariable] === undefined) return undefined
+  let reportedAt = -Infinity
+  return {
+    isFirst: environment[runVariable] === 'first',
+    interval: Number(environment[intervalVariable]),
+    report: (message) => {
+      if (message === 'progress' && performance.now() - reportedAt < progressInterval) return
+      reportedAt = performance.now()
+      // Sending fails if the server has ended, which also aborts the command.
+      process.send?.(message, () => {})
+    }
+  }
+}
+
+/** Returns true in a run of a job that nobody watches. */
+export const isUnattended = (job: JobRun | undefined): boolean => job?.isFirst === false
+
+/** The `keep-for` that the first run of a job gives to a name that has none, in ms. */
+export const defaultKeepFor = 30 * 86_400_000
+
+export const jobOptions = (job: JobRun | undefined): PublishOptions =>
+  job === undefined ? {} : job.isFirst ? { defaultKeepFor } : { unattended: true }

@@ -1,0 +1,357 @@
+/**
+ * Turns files and directories on disk into upload entries, reading them on demand. Small files are read in a single
+ * call, which makes uploading thousands of them cheap.
+ */
+import { createHash } from 'node:crypto'
+import type { BigIntStats, Stats } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  readSync,
+  realpathSync
+} from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { getSystemErrorMap } from 'node:util'
+import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { bytesOfName, nameOfBytes } from '../../../src/base/encoding/file-names.ts'
+import type { AddEntry, EntryAttributes } from '../../../src/content/adder/adder.ts'
+import { storesAttributes } from '../../../src/content/adder/attributes.ts'
+import { type EntryKind, kindOf, listedKind } from '../../system/entry-kind.ts'
+import { codeOf } from '../../system/files.ts'
+import { advanced } from '../../system/progress-channel.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { type OwnFolder, ownFolderOf } from './own-folders.ts'
+
+export interface WalkOptions {
+  /** Returns true if an entry inside the uploaded folder is to be included. An excluded directory is not read. */
+  readonly includes: (found: Found) => boolean
+  /** True to skip unreadable entries inside directories. Undefined if the command has no `--skip-unreadable` flag. */
+  readonly skipUnreadable?: boolean | undefined
+  readonly preserveMode?: boolean | undefined
+  readonly preserveMtime?: boolean | undefined
+  /** False on Windows, whose files have no modes. @default true */
+  readonly hasModes?: boolean
+  readonly onUnreadable?: ((found: Found, reason: string) => void) | undefined
+  /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
+  readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
+}
+
+/** Called for a file that was removed or modified during the upload. */
+export type OnModified = (path: string, what: 'removed' | 'changed') => void
+
+/** Files up to this size in bytes are read in a single call. */
+const smallFile = 256 * 1024
+
+/** Converts a path for file system calls. A name that is not valid UTF-8 is passed as raw bytes. */
+export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))
+
+const reasons: ReadonlyMap<string, string> = new Map([...getSystemErrorMap().values(), ['EISDIR', 'is a directory']])
+
+/** Describes a file system error without its call and path, as in "permission denied". */
+export const reasonOf = (error: unknown): string => reasons.get(codeOf(error) ?? '') ?? errorText(error)
+
+/** A local file or folder cannot be read. The cause is the error of the file system. */
+export class FileError extends UsageError {}
+
+/** Converts a file system error to one that names the file. */
+export const fileError = (call: string, path: string, cause: unknown): FileError =>
+  new FileError(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
+
+export function statOf (path: string): Stats {
+  try {
+    return lstatSync(onDisk(path))
+  } catch (cause) {
+    throw fileError('lstat', path, cause)
+  }
+}
+
+/** Yields the chunks, and passes their digest to `onEnd` after the last one. A digest is a size and a SHA-256. */
+export async function* digesting (
+  chunks: AsyncIterable<Uint8Array>,
+  onEnd: (digest: string) => void
+): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256')
+  let size = 0
+  for await (const chunk of chunks) {
+    advanced()
+    hash.update(chunk)
+    size += chunk.length
+    yield chunk
+  }
+  onEnd(`${size}:${hash.digest('base64url')}`)
+}
+
+export const digestOfBytes = (bytes: Uint8Array): string =>
+  `${bytes.length}:${createHash('sha256').update(bytes).digest('base64url')}`
+
+export async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  let result = ''
+  for await (const _ of digesting(chunks, (digest) => result = digest));
+  return result
+}
+
+export const digestOfFile = async (path: string, signal?: AbortSignal): Promise<string> =>
+  await digestOf(createReadStream(onDisk(path), { signal, highWaterMark: smallFile })).catch((cause: unknown) => {
+    signal?.throwIfAborted()
+    throw fileError('read', path, cause)
+  })
+
+/** Returns the absolute path without symbolic links. */
+export function realPathOf (path: string): string {
+  try {
+    return nameOfBytes(realpathSync.native(onDisk(path), 'buffer'))
+  } catch (cause) {
+    throw fileError('open', path, cause)
+  }
+}
+
+export function linkTargetOf (path: string): string {
+  try {
+    return nameOfBytes(readlinkSync(onDisk(path), 'buffer'))
+  } catch (cause) {
+    throw fileError('readlink', path, cause)
+  }
+}
+
+export interface Found {
+  readonly path: string
+  /** The path below the added directory, or an empty string for the path that was named on the command line. */
+  readonly relative: string
+  readonly kind: EntryKind
+}
+
+/** Handles an unreadable entry: reports it to `onUnreadable` if it may be skipped, and throws otherwise. */
+function skip (found: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
+  if (found.relative === '') throw cause
+  if (skipUnreadable !== true) {
+    const remedy = skipUnreadable === false ? '--skip-unreadable to add the rest' : '--exclude to leave it out'
+    throw new UsageError(`${errorText(cause)}. Use ${remedy}`, { cause })
+  }
+  onUnreadable?.(found, errorText(cause))
+}
+
+/**
+ * Lists a directory in reverse name order, because the caller pops entries from the end. Returns undefined if the
+ * directory is left out.
+ */
+async function childrenOf (parent: Found, { includes, onOwnFolder }: WalkOptions): Promise<Found[] | undefined> {
+  const entries = await readdir(onDisk(parent.path), { encoding: 'buffer', withFileTypes: true }).catch(
+    (cause: unknown) => {
+      throw fileError('open', parent.path, cause)
+    }
+  )
+  const pathOf = (name: string): string => `${parent.path}${parent.path.endsWith('/') ? '' : '/'}${name}`
+  const named = entries.map((entry) => {
+    const name = nameOfBytes(entry.name)
+    return { name, kind: listedKind(entry, onDisk(pathOf(name))) }
+  })
+  const files = new Set(named.flatMap(({ name, kind }) => kind === 'file' || kind === 'symlink' ? name : []))
+  const own = await ownFolderOf(files, (name) => onDisk(pathOf(name)))
+  if (own !== undefined) onOwnFolder?.(parent, own)
+  if (own !== undefined && parent.relative !== '') return undefined
+  return named
+    .map(({ name, kind }) => ({
+      path: pathOf(name),
+      relative: parent.relative === '' ? name : `${parent.relative}/${name}`,
+      kind
+    }))
+    .filter(includes)
+    .sort((a, b) => a.relative < b.relative ? 1 : -1)
+}
+
+/** Walks the tree at `path`, yielding each directory before its contents. */
+export async function* walk (path: string, options: WalkOptions): AsyncGenerator<Found> {
+  const pending: Found[] = [{ path, relative: '', kind: kindOf(statOf(path)) }]
+  for (let found = pending.pop(); found !== undefined; found = pending.pop()) {
+    try {
+      const children = found.kind === 'directory' ? await childrenOf(found, options) : []
+      if (children === undefined) continue
+      for (const child of children) pending.push(child)
+    } catch (error) {
+      skip(found, error, options)
+      continue
+    }
+    advanced()
+    yield found
+  }
+}
+
+const isSame = (one: Stats, other: Stats): boolean => one.size === other.size && one.mtimeMs === other.mtimeMs
+
+async function* streamed (
+  path: string,
+  file: number,
+  before: Stats,
+  onModified: OnModified
+): AsyncGenerator<Uint8Array> {
+  const stream = createReadStream('', { fd: file, autoClose: false, highWaterMark: smallFile })
+  try {
+    for await (const chunk of stream as AsyncIterable<Uint8Array>) {
+      advanced()
+      yield chunk
+    }
+    if (!isSame(before, fstatSync(file))) onModified(path, 'changed')
+  } catch (cause) {
+    throw fileError('read', path, cause)
+  } finally {
+    // Only the stream may close the file, because it does so anyway if the upload ends early. A second close would hit
+    // whichever file or socket has received the same descriptor in the meantime.
+    stream.destroy()
+  }
+}
+
+/**
+ * Returns a file's content, or undefined if it was removed after its directory was listed. Throws if a file named on
+ * the command line is missing.
+ */
+function contentOf (
+  path: string,
+  isNamed: boolean,
+  onModified: OnModified
+): Uint8Array | AsyncIterable<Uint8Array> | undefined {
+  let file: number
+  try {
+    file = openSync(onDisk(path), 'r')
+  } catch (cause) {
+    if (isNamed || codeOf(cause) !== 'ENOENT') throw fileError('open', path, cause)
+    onModified(path, 'removed')
+    return undefined
+  }
+  const before = fstatSync(file)
+  let isStreamed = false
+  try {
+    if (before.size > smallFile) {
+      // A file of a cloud service that is offline can be opened, but not read. Detect that while it can be skipped.
+      readSync(file, Buffer.alloc(1), 0, 1, 0)
+      isStreamed = true
+      return streamed(path, file, before, onModified)
+    }
+    // Read one extra byte to detect that the file has grown.
+    const content = Buffer.allocUnsafe(before.size + 1)
+    const length = readSync(file, content)
+    if (length === before.size) return content.subarray(0, length)
+    const rest = readFileSync(file)
+    // Do not report a file of size 0 as changed. Virtual files, such as those in /proc, report that size but have
+    // content.
+    if (before.size > 0) onModified(path, 'changed')
+    return Buffer.concat([content.subarray(0, length), rest])
+  } catch (cause) {
+    throw fileError('read', path, cause)
+  } finally {
+    if (!isStreamed) closeSync(file)
+  }
+}
+
+/**
+ * Returns the mode to store on Windows, where Node.js reports 0666 for every entry, or 0444 if it is read-only. Only
+ * the latter is real, and only for a file: Windows sets the attribute on folders that have a custom icon.
+ */
+const windowsModeOf = (stats: BigIntStats): number | undefined =>
+  stats.isFile() && (Number(stats.mode) & 0o200) === 0 ? 0o444 : undefined
+
+/** Returns the mode and the modification time of an entry, or undefined if the entry no longer exists. */
+export function attributesOf (
+  path: string,
+  { hasModes = true }: Pick<WalkOptions, 'hasModes'>
+): EntryAttributes | undefined {
+  try {
+    const stats = lstatSync(onDisk(path), { bigint: true, throwIfNoEntry: false })
+    return stats && { mode: hasModes ? Number(stats.mode) & 0o7777 : windowsModeOf(stats), mtimeNs: stats.mtimeNs }
+  } catch (cause) {
+    throw fileError('lstat', path, cause)
+  }
+}
+
+/**
+ * Creates the upload entry for a path. Returns undefined for a file that was removed after its directory was listed.
+ */
+function entryOf (
+  { path, relative, kind }: Found,
+  root: string,
+  options: WalkOptions,
+  onModified: OnModified
+): UploadEntry | undefined {
+  if (kind === 'other') throw new UsageError(`${path.toWellFormed()} is neither a file nor a directory`)
+  const entry = {
+    path: relative === '' ? root : `${root}/${relative}`,
+    ...storesAttributes(options) && attributesOf(path, options)
+  }
+  if (kind === 'directory') return { kind, ...entry }
+  if (kind === 'symlink') return { kind, ...entry, target: linkTargetOf(path) }
+  const content = contentOf(path, relative === '', onModified)
+  return content && { kind, ...entry, content }
+}
+
+/**
+ * Yields the upload entries for the tree at `path`, with `name` as its root. Throws at the end if skipping the unreadable
+ * entries has left no file. That aborts the upload, so that nothing is pinned.
+ */
+export async function* entriesAt (
+  path: string,
+  name: string,
+  options: WalkOptions,
+  onModified: OnModified
+): AsyncGenerator<UploadEntry> {
+  let firstFailure: string | undefined
+  let hasFile = false
+  const watched: WalkOptions = {
+    ...options,
+    onUnreadable: (found, reason) => {
+      firstFailure ??= reason
+      options.onUnreadable?.(found, reason)
+    }
+  }
+  for await (const found of walk(path, watched)) {
+    let entry: UploadEntry | undefined
+    try {
+      entry = entryOf(found, name, options, onModified)
+    } catch (error) {
+      skip(found, error, watched)
+    }
+    hasFile ||= entry?.kind === 'file'
+    if (entry !== undefined) yield entry
+  }
+  if (firstFailure !== undefined && !hasFile) {
+    throw new UsageError(
+      `nothing was added, because no file in ${path.toWellFormed()} can be read (${firstFailure}). Check its permissions, and that its files are available on this computer`
+    )
+  }
+}
+
+export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
+  yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
+}
+
+/** Converts upload entries to the form that an importer in this process accepts, with file content as chunks. */
+export async function* streamedEntries (entries: AsyncIterable<UploadEntry>): AsyncGenerator<AddEntry> {
+  for await (const entry of entries) {
+    yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry
+  }
+}
+
+export interface Totals {
+  /** The number of entries other than directories. */
+  readonly files: number
+  readonly bytes: number
+}
+
+/** Counts the files at or below `path`, and adds up their sizes. */
+export async function totalsAt (path: string, options: WalkOptions, onEntry?: (found: Found) => void): Promise<Totals> {
+  let [files, bytes] = [0, 0]
+  for await (const found of walk(path, options)) {
+    onEntry?.(found)
+    if (found.kind !== 'directory') files++
+    try {
+      if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
+    } catch (cause) {
+      skip(found, fileError('lstat', found.path, cause), options)
+    }
+  }
+  return { files, bytes }
+}

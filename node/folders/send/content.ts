@@ -1,0 +1,98 @@
+/** Converts the file or folder that is passed to `publish` into the entries of a version. */
+import { join } from 'node:path'
+import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
+import type { Encryption } from '../../../src/content/encryption/cipher.ts'
+import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
+import type { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { chunksOf, type Found, realPathOf, statOf, type Totals } from '../disk/files.ts'
+import type { LocalSource, LocalWalk, ReadOptions, SourceScope } from '../disk/local-walk.ts'
+import { ReadLog } from '../disk/read-log.ts'
+
+export interface EntryOptions extends ReadOptions {
+  /** The stored ciphertexts to send instead of encrypting these paths again, so that their blocks are stored once. */
+  readonly ciphertexts?: ReadonlyMap<string, StoredNode> | undefined
+}
+
+/** Yields a stored ciphertext. The local file is read first, so that the log notices if it has changed since. */
+async function* sentAgain (plaintext: AsyncIterable<Uint8Array>, node: StoredNode): AsyncGenerator<Uint8Array> {
+  for await (const _ of plaintext);
+  const stored = await node.content()
+  if (stored?.kind !== 'file') throw new Error(`${node.cid} is not a file. Publish with --full`)
+  yield* stored.chunks()
+}
+
+export class LocalContent {
+  readonly kind: 'folder' | 'file'
+  /** The absolute path, without symbolic links. */
+  readonly path: string
+  /** Has seen every entry that was read. */
+  readonly log = new ReadLog()
+  /** Encrypts each file in `entries`, if it is set. */
+  encryption: Encryption | undefined
+  readonly #source: LocalSource
+  readonly #walk: LocalWalk
+
+  /**
+   * Opens a file or folder. If `given` is a symbolic link, such as `current` in a folder of releases, it is followed.
+   * Links inside the folder are stored as links.
+   */
+  constructor (given: string, walk: LocalWalk, scope: SourceScope) {
+    const path = realPathOf(given)
+    const stats = statOf(path)
+    if (!stats.isDirectory() && !stats.isFile()) {
+      throw new UsageError(`${path.toWellFormed()} is neither a file nor a folder`)
+    }
+    this.path = path
+    this.kind = stats.isDirectory() ? 'folder' : 'file'
+    this.#source = walk.open(path, given, scope)
+    this.#walk = walk
+  }
+
+  /** Returns the absolute path of an entry. The empty path is the content itself. */
+  pathOf (relative: string): string {
+    return relative === '' ? this.path : join(this.path, relative)
+  }
+
+  /** Returns the mode and the time that an upload would store for a file. */
+  metadataOf (relative: string): FileMetadata {
+    return this.#walk.metadataOf(this.pathOf(relative))
+  }
+
+  /** Returns false if the path is left out. It need not exist. */
+  admits (relative: string, isFolder: boolean): boolean {
+    return this.#source.admits(relative, isFolder)
+  }
+
+  paths (): AsyncIterable<Found> {
+    return this.#source.paths()
+  }
+
+  async totals (options?: ReadOptions, onEntry?: (found: Found) => void): Promise<Totals> {
+    return await this.#source.totals(options, onEntry)
+  }
+
+  /** Returns the most bytes that an upload of these files has. */
+  storedSize (totals: Totals): number {
+    return this.encryption?.sizeOf(totals) ?? totals.bytes
+  }
+
+  /** Yields the file itself, or everything below the folder. */
+  async *entries (options: EntryOptions = {}): AsyncGenerator<UploadEntry> {
+    // The top folder needs its own entry only to set its mode and modification time, or to clear the ones that it has
+    // in the version being edited.
+    const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#walk.hasAttributes)
+    if (this.kind === 'file' && options.skips?.({ path: this.path, relative: '', kind: 'file' }) === true) return
+    for await (const entry of this.#source.entries('', options)) {
+      if (entry.path === '' && !hasRoot) continue
+      // The root has an empty name, so each path below it starts with a slash, which is removed here.
+      const named = { ...entry, path: entry.path.slice(1) }
+      const read = this.log.observe(named)
+      if (read.kind !== 'file' || this.encryption === undefined) yield read
+      else {
+        const [plaintext, stored] = [chunksOf(read.content), options.ciphertexts?.get(read.path)]
+        yield { ...read, content: stored ? sentAgain(plaintext, stored) : this.encryption.encrypt(plaintext) }
+      }
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/** Hashes local content as the server would. */
+import type { CID } from 'multiformats/cid'
+import { yieldEvery } from '../../../src/base/async/turns.ts'
+import type { Linked, PutBlock } from '../../../src/content/adder/directory.ts'
+import { FolderEdit } from '../../../src/content/adder/folder-edit.ts'
+import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
+import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
+import type { HashedTree } from '../../../src/features/folders/local-tree.ts'
+import { type Attributes, importFolder, importSingleFile } from '../../../src/features/publishing/import-content.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { type Found, streamedEntries, type Totals } from '../disk/files.ts'
+import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
+
+export interface HashedContent extends HashedTree {
+  /** The stored ciphertexts of the files of which only the attributes have changed. */
+  readonly ciphertexts?: ReadonlyMap<string, StoredNode> | undefined
+}
+
+export interface HashSource extends EncryptedSource {
+  /** The file count and the size of the whole content, including any files that need not be read or uploaded. */
+  readonly totals: Totals
+  readonly attributes: Attributes
+}
+
+/**
+ * Computes the CIDs of the content. Reads only the files that the cache does not know. If the content is encrypted, no
+ * CID is computed from a plaintext, so that none can reach a server.
+ */
+export async function hashContent (context: ClientContext, source: HashSource): Promise<HashedContent> {
+  const [{ err, signal, progress }, { content, totals, attributes, cache }] = [context, source]
+  const bar = progress?.(totals.bytes)
+  if (bar !== undefined) err('Reading the files to find the changes.\n')
+  const pause = yieldEvery(256)
+  let bytes = 0
+  const put: PutBlock = (block) => {
+    signal.throwIfAborted()
+    bytes += block.bytes.length
+    bar?.update(bytes)
+    // Yield to the event loop regularly, so that Ctrl-C is noticed although small files are read synchronously.
+    return pause()
+  }
+  const folderBlocks = new Map<string, Uint8Array>()
+  const putFolder: PutBlock = ({ cid, bytes: block }) => {
+    folderBlocks.set(cid.toString(), block)
+    // This lookup keeps the folder in the cache, even if the comparison stops at one of its parents.
+    cache.keptFolder(cid)
+    return undefined
+  }
+  const encrypted = content.encryption
+    && await findCiphertexts(context, source, (read) => bar?.update(bytes += read)).finally(bar?.clear)
+  const lookUp = (file: Found): Linked | undefined => encrypted ? encrypted.linkOf(file) : cache.lookUp(file)
+  const unchanged = new Map<string, Linked>()
+  const skips = (file: Found): boolean => {
+    const known = lookUp(file)
+    if (known !== undefined) unchanged.set(file.relative, known)
+    if (encrypted === undefined) bytes += known?.size ?? 0
+    return known !== undefined
+  }
+  const hashFile = async (): Promise<Linked> => {
+    const known = lookUp({ path: content.path, relative: '', kind: 'file' })
+    if (known !== undefined) return known
+    const root = await importSingleFile(streamedEntries(content.entries({ isUpload: false })), put, attributes)
+    cache.set('', root)
+    return root
+  }
+  const edit = new FolderEdit()
+  const entries = new Map<string, CID | undefined>()
+  const hashFolder = async (): Promise<Linked> =>
+    await importFolder(
+      {
+        addFolder: async (path, data) => {
+          entries.set(path, undefined)
+          await edit.addFolder(path, data)
+        },
+        addFile: async (path, file) => {
+          cache.set(path, file)
+          entries.set(path, file.cid)
+          await edit.addFile(path, file)
+        },
+        finish: async (...args) => {
+          for (const [path, file] of unchanged) {
+            entries.set(path, file.cid)
+            await edit.addFile(path, file)
+          }
+          return await edit.finish(...args)
+        }
+      },
+      streamedEntries(content.entries({ isUpload: false, skips })),
+      put,
+      attributes,
+      putFolder
+    )
+  try {
+    const { cid, size } = await (content.kind === 'file' ? hashFile() : hashFolder())
+    // `folderBlocks` has every local folder, so a CID that is not in it is a file. An empty block is read as one.
+    const blockGet: BlockGet = async (each) => folderBlocks.get(each.toString()) ?? new Uint8Array()
+    entries.set('', content.kind === 'file' ? cid : undefined)
+    return {
+      root: new StoredNode({ cid, size }, blockGet),
+      entries,
+      folderBlocks,
+      ciphertexts: encrypted?.withOldAttributes
+    }
+  } finally {
+    bar?.clear()
+    await cache.save()
+  }
+}

@@ -1,0 +1,177 @@
+/** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
+import { errorText } from '../../../src/base/component.ts'
+import type { PublishOptions } from '../../../src/content/versions/names.ts'
+import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
+import type { Confirmable, Decision, PlanOptions } from '../../../src/features/folders/types.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { isUnattended, jobOptions } from '../../client/job-run.ts'
+import { localAuthor } from '../../client/merge-heads.ts'
+import { note } from '../../client/notes.ts'
+import { rootOf } from '../../client/versions.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { Exclusions } from '../disk/exclusions.ts'
+import { realPathOf } from '../disk/files.ts'
+import { LocalWalk } from '../disk/local-walk.ts'
+import { currentExclusions } from '../record/exclusions.ts'
+import { makeStateFolder } from '../record/places.ts'
+import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
+import { plaintextRefusal, publishesPlaintext } from '../record/source-scope.ts'
+import { RecordStore } from '../record/store.ts'
+import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
+import { cacheFolder, FileCache } from './file-cache.ts'
+import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './folder-encryption.ts'
+import { type DiskTree, diskTree } from './local-tree.ts'
+import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
+import { requireShareable } from './site-checks.ts'
+import { checkSources, type OpenSource, openSource, walkPolicy } from './source.ts'
+
+export interface OpenFolder extends OpenSource, Before {
+  readonly local: DiskTree
+  readonly walk: LocalWalk
+  readonly cache: FileCache
+  readonly store: RecordStore
+  /** The record with the options of this publish. Its recipients are still those that it has remembered. */
+  readonly record: FolderRecord
+  readonly origin: RecordOrigin
+  readonly encryption: FolderEncryption | undefined
+  readonly attributes: ResolvedAttributes
+  /** The encrypted subfolders that are left out. */
+  readonly leftOut: readonly string[]
+  readonly planOptions: PlanOptions
+  /** The options of the request. */
+  readonly options: PublishOptions
+}
+
+/** Resolves if the user accepts all of these decisions, and otherwise rejects. */
+export type Decide = (decisions: readonly Decision[], record: FolderRecord) => Promise<void>
+
+/** Reads the exclusions. A job repeats its arguments in each run, so they do not bring back one that the user has removed. */
+async function exclusionsOf (context: ClientContext, record: FolderRecord, source: string, options: FolderOptions) {
+  const isRepeat = isUnattended(context.job)
+  const given = await Exclusions.read(isRepeat ? { exclude: [], ignoreFile: [] } : options)
+  const { notes, ...current } = await currentExclusions(record, source, {
+    ...options,
+    given,
+    ...isRepeat && { ofJob: options }
+  })
+  note(context, ...notes)
+  return { ...current, given }
+}
+
+/** Returns what a plaintext upload leaves out. Throws if the source is inside an encrypted folder. */
+async function plaintextScope (
+  context: ClientContext,
+  store: RecordStore,
+  path: string,
+  { allowPlaintext, share }: FolderOptions
+) {
+  const scope = new PlaintextScope(new EncryptedPaths(context.environment), path, store.record, allowPlaintext)
+  const around = publishesPlaintext(store) && allowPlaintext !== false ? undefined : await scope.forbiddenBy()
+  if (around === undefined) return scope
+  throw around === path ? encryptedElsewhere(store.record.name, share) : plaintextRefusal(path, around)
+}
+
+/** Returns everything besides a file's content that decides its CID. */
+function cacheSource (path: string, walk: LocalWalk, { flags }: ResolvedAttributes, isEncrypted: boolean) {
+  // The cache may give an unchanged file its stored CID, with attributes that `--preserve-…=false` must remove.
+  const cached = (flag: boolean | undefined) => flag === false ? 'removed' : flag === true
+  // On Windows, the CIDs that pinswarm up to 0.5.0 has cached include invented modes, and must not be reused.
+  const preserveMode = walk.lacksModes ? 'read-only' : cached(flags.preserveMode)
+  return { path, preserveMode, preserveMtime: cached(flags.preserveMtime), isEncrypted: isEncrypted || undefined }
+}
+
+/** Writes nothing but the folders for the cache and the records. `decide` is asked about doubtful ignore files. */
+export async function openFolder (
+  context: ClientContext,
+  given: string,
+  before: Before,
+  options: FolderOptions,
+  decide: Decide
+): Promise<OpenFolder> {
+  const [{ name, state, isReadable }, { environment, job }, { dryRun, share }] = [before, context, options]
+  const attributes = await resolveAttributes(context, options, state, isReadable)
+  // Create these folders before the walk, because they may be inside the source.
+  const caches = isReadable ? await cacheFolder(environment) : undefined
+  const problem = await makeStateFolder(environment).then(() => undefined, errorText)
+  const path = realPathOf(given)
+  const store = await RecordStore.open(context, { name, path, state: isReadable ? state : undefined })
+  const { record: stored, origin } = await recordOf(store, path, new FileCache(caches, name))
+  const merges = options.merge ?? stored.merges
+  if (store.damage !== undefined) {
+    const effect = merges === true ? '. The folder now publishes with --merge, so that it removes nothing' : ''
+    note(context, `warning: the record of this folder in ${store.damage}${effect}`)
+  }
+  requireRecord(context, store, { path, merges: merges === true, problem })
+  if (merges === true && !isReadable) throw new UsageError(`--merge ${needsRead}`)
+
+  const encryption = await resolveEncryption(options, stored, { state, isDamaged: stored.isIncomplete === true })
+  const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
+  const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
+  const confirmed = new Set<Confirmable>([...options.confirm, ...options.allowShrink ? ['shrink' as const] : []])
+  // The walk would already use the new patterns, so this decision cannot wait for the plan.
+  if (!dryRun && !confirmed.has('ignore-file')) {
+    await decide(problems.map((each) => ({ kind: 'ignore-file', problem: each })), stored)
+  }
+
+  const walk = new LocalWalk(attributes.flags, walkPolicy(options), ownExclusions)
+  const source = await openSource(walk, given, { exclusions, isEncrypted: scope?.leavesOut })
+  const { content } = source
+  checkSources(context, walk, [source], { ...options, allowShrink: confirmed.has('shrink') })
+  if (merges === true && content.kind === 'file') {
+    throw new UsageError('--merge needs a folder. To add one file to a name, use "name put"')
+  }
+  if (share) await requireShareable(name, content)
+  content.encryption = encryption
+
+  const [isChange, isFull] = [encryption?.isChange === true, options.full || encryption?.isChange === true]
+  const isMerge = merges === true && !isChange
+  const cache = new FileCache(caches, name, cacheSource(path, walk, attributes, encryption !== undefined))
+  // A full upload reads every file, so the cache may serve its plan.
+  if (!options.full || !(isMerge || dryRun)) await cache.load()
+  // The cache of 0.6.0 is the only record of what a folder had.
+  if (dryRun && (!store.hasBase || encryption !== undefined)) cache.freeze()
+  const record = { ...stored, merges, exclusions, unexcluded, plaintext: scope?.allowed ?? stored.plaintext }
+  const current = isReadable ? state?.current : undefined
+  const request = {
+    ...options.version,
+    ...jobOptions(job),
+    ...attributes.options,
+    refuseShrink: !confirmed.has('shrink'),
+    recipientsHash: encryption?.recipientsHash,
+    // A token that cannot read the name leaves it to the server whether the recipients change.
+    changeRecipients: options.changeRecipients && (state === undefined || isChange)
+  }
+  return {
+    ...before,
+    ...source,
+    walk,
+    cache,
+    store,
+    record,
+    origin,
+    encryption,
+    attributes,
+    leftOut: [...scope?.leftOut ?? []],
+    options: request,
+    local: diskTree(context, {
+      ...source,
+      cache,
+      record,
+      attributes: request,
+      reusable: isFull && !isMerge ? undefined : current,
+      excluded: Array.from(walk.excluded.values(), ({ relative }) => relative),
+      blockGet: current && rootOf(context, current).blockGet
+    }),
+    planOptions: {
+      share,
+      isUnattended: isUnattended(job),
+      isFull,
+      changesRecipients: isChange,
+      setsAttributes: (attributes.flags.preserveMode ?? attributes.flags.preserveMtime) !== undefined,
+      recordedRecipients: options.encryptTo.length === 0 ? encryption?.recipientsHash : undefined,
+      ignoreProblems: dryRun ? problems : [],
+      confirmed,
+      label: { author: localAuthor(share), time: Date.now() }
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/** Opens files and folders of this computer for a new version, and checks that they may be published. */
+import { shortList } from '../../../src/base/format-list.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { note } from '../../client/notes.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import type { Totals } from '../disk/files.ts'
+import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
+import { LocalContent } from './content.ts'
+
+export interface SourceOptions {
+  readonly share: boolean
+  /** The dotfiles that a shared version may contain. */
+  readonly hidden: readonly string[]
+  readonly allowShrink: boolean
+  readonly dryRun: boolean
+}
+
+export interface OpenSource {
+  /** The path as the user gave it. */
+  readonly path: string
+  readonly content: LocalContent
+  readonly totals: Totals
+  /** The paths of its entries. The value is true for a folder. */
+  readonly listing: ReadonlyMap<string, boolean>
+}
+
+export const walkPolicy = ({ share, hidden }: SourceOptions): WalkPolicy => ({
+  includesHidden: (name) => !share || hidden.includes(name),
+  skipsSpecial: true
+})
+
+/** Opens and lists a file or folder. */
+export async function openSource (walk: LocalWalk, path: string, scope: SourceScope): Promise<OpenSource> {
+  const [content, listing] = [new LocalContent(path, walk, scope), new Map<string, boolean>()]
+  const totals = await content.totals({}, ({ relative, kind }) => listing.set(relative, kind === 'directory'))
+  return { path, content, totals, listing }
+}
+
+/** Warns about the files that a walk has left out. Throws if one of its sources must not be published. */
+export function checkSources (
+  context: ClientContext,
+  walk: LocalWalk,
+  sources: readonly OpenSource[],
+  { share, allowShrink, dryRun }: SourceOptions
+): void {
+  const withKey = sources.find(({ content }) => share && walk.withKeys.has(content.path))
+  if (withKey !== undefined) {
+    throw new UsageError(
+      `${withKey.path} is the folder of a server, so sharing it would make its private key public. Choose another folder`
+    )
+  }
+  const [hidden, excluded] = [walk.hidden, walk.excluded].map((found) => shortList(found.values().map(listedPath)))
+  if (dryRun && excluded) note(context, `Left out by patterns: ${excluded}`)
+  if (hidden) note(context, `Skipped hidden files: ${hidden}`, 'To make one public, use --allow-hidden NAME.')
+  context.err(walk.warnings())
+  const empty = sources.find(({ totals }) => totals.files === 0)
+  if (empty !== undefined && !allowShrink) {
+    throw new UsageError(
+      `${empty.path} has no files to publish. Check that it is complete and mounted, or use --allow-shrink`
+    )
+  }
+}

@@ -1,0 +1,84 @@
+/** Sends the version that a plan describes. */
+import { ApiError } from '../../../src/api/errors.ts'
+import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { type ErrorCode, errorCodeOf } from '../../../src/base/error-codes.ts'
+import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
+import type { NameState, PublishResult } from '../../../src/content/versions/names.ts'
+import type { PlannedEdit } from '../../../src/features/folders/types.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { type SendOptions, sendVersion } from '../../client/send-version.ts'
+import { usesUploadToken } from '../../client/upload-token.ts'
+import type { Found, Totals } from '../disk/files.ts'
+import type { EntryOptions } from './content.ts'
+import type { OpenFolder } from './open-folder.ts'
+import { skipUnchanged } from './unchanged.ts'
+
+export interface UploadResult extends PublishResult {
+  readonly uploaded: Totals
+}
+
+/** The error codes with which the server reports an unreadable block. `undefined` covers errors of its block store. */
+const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_provider', 'timeout', undefined])
+
+/** Returns the reason why the current version cannot be edited, if that is the cause of an error. */
+export function reuseProblem (error: unknown): string | undefined {
+  // The server's message is about an edit, which the user has not asked for.
+  if (errorCodeOf(error) === 'edit_refused') {
+    return 'the current version is incomplete, may not be the latest one, or differs too much to be reused'
+  }
+  const isUnreadable = error instanceof ApiError && error.code === 500 && readFailures.has(error.errorCode)
+  return isUnreadable ? `the current version cannot be reused (${errorText(error)})` : undefined
+}
+
+/** Uploads every file. `ciphertexts` are sent in place of the files that would be encrypted again. */
+export async function uploadAll (
+  context: ClientContext,
+  { name, content, totals, cache }: OpenFolder,
+  request: SendOptions,
+  ciphertexts?: EntryOptions['ciphertexts']
+): Promise<UploadResult> {
+  // The cache must see each file before it is read, in order to take its new CID afterwards.
+  const skips = (file: Found): boolean => {
+    cache.lookUp(file)
+    return false
+  }
+  const openSource = () => ({ kind: content.kind, entries: content.entries({ skips, ciphertexts }) })
+  return {
+    ...await sendVersion(context, name, openSource, { ...request, size: content.storedSize(totals) }),
+    uploaded: totals
+  }
+}
+
+/** Sends an edit. Returns undefined for a single file that an upload token must send again, because it cannot name a CID. */
+export async function uploadEdit (
+  context: ClientContext,
+  { name, content, local }: OpenFolder,
+  { state, edit: { remove, move, uploads } }: { readonly state: NameState, readonly edit: PlannedEdit },
+  request: SendOptions
+): Promise<UploadResult | undefined> {
+  const selection = new Set(uploads.keys().flatMap((path) => [path, ...parentsOf(path)]))
+  const uploaded = uploads.size === 0 ? { files: 0, bytes: 0 } : await content.totals({ selection })
+  const [options, { ciphertexts }] = [{ ...request, size: content.storedSize(uploaded) }, await local.hash()]
+  async function* entries (): AsyncGenerator<UploadEntry> {
+    for await (const entry of content.entries({ selection, ciphertexts })) {
+      const path = uploads.get(entry.path)
+      if (path !== undefined) yield { ...entry, path }
+    }
+  }
+  const skipped = remove.length + move.length + uploads.size === 0
+    ? await skipUnchanged(context, state, options)
+    : undefined
+  if (skipped === undefined && content.kind === 'file' && await usesUploadToken(context, name)) return undefined
+  // The request is sent even without changes, because the server then confirms that a holder has the content.
+  const result = skipped ?? await sendVersion(
+    context,
+    name,
+    () =>
+      content.kind === 'file'
+        ? { kind: 'path', path: state.current.content }
+        : { kind: 'edit', remove, move, entries: entries() },
+    options
+  )
+  return { ...result, uploaded }
+}

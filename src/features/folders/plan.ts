@@ -1,0 +1,78 @@
+/** Decides what publishing a local file or folder does. Nothing here writes to the disk or to the cluster. */
+import { toArray } from '../../base/async/to-array.ts'
+import { changesBetween } from '../../content/versions/changes.ts'
+import { decisionsOf, excludedEntries, needsChoice } from './decisions.ts'
+import { PathNode } from './local-tree.ts'
+import { planMerge } from './plan-merge.ts'
+import { planReplacement } from './plan-replacement.ts'
+import { withInterruptedPublish } from './settle.ts'
+import { surveyFolder } from './survey.ts'
+import type { FolderPlan, Outline, PlanInput } from './types.ts'
+
+/** Plans the first version of a name. That needs no CIDs, so each file is read only once, by the upload. */
+async function planCreation ({ local: { listing } }: PlanInput): Promise<Outline> {
+  const root = new PathNode('', listing.get('') === true ? undefined : {})
+  for (const [path, isFolder] of listing) root.add(new PathNode(path, isFolder ? undefined : {}))
+  return {
+    merges: false,
+    edit: undefined,
+    changes: await toArray(changesBetween(undefined, root)),
+    base: new Map(),
+    sent: Array.from(listing, ([path, isFolder]) => ({ path, storedAt: path, isFolder })),
+    removed: [],
+    returning: []
+  }
+}
+
+async function outlineOf (input: PlanInput): Promise<Outline> {
+  const { local, record, state, options } = input
+  if (state === undefined) return await planCreation(input)
+  const hashed = await local.hash()
+  const comparison = { ...input, ...await surveyFolder(local, hashed, record.base), state, hashed }
+  return await (record.merges === true && !options.changesRecipients ? planMerge : planReplacement)(comparison)
+}
+
+function newlyPublicOf (
+  { local, state, options }: PlanInput,
+  { changes, withheld = [], base, sent }: Outline
+): readonly string[] {
+  if (!options.share) return []
+  if (state?.current.shared === true && changes !== undefined) {
+    return changes.flatMap(({ change, path, isFolder }) => change === 'removed' || isFolder ? [] : path)
+  }
+  const unsent = new Set([...withheld, ...[...base.keys()].filter((path) => base.get(path)?.isWithdrawn)])
+  for (const { path } of sent) unsent.delete(path)
+  return [...local.listing].flatMap(([path, isFolder]) => isFolder || unsent.has(path) ? [] : path)
+}
+
+/**
+ * Returns the plan for publishing local content to a name. Throws UnreadableHeadsError if it cannot rule out that other
+ * people's files would be lost, and MergeRefusedError if the folder merges, but the conflicts of the name cannot.
+ */
+export async function planFolder (given: PlanInput): Promise<FolderPlan> {
+  const input = { ...given, record: await withInterruptedPublish(given) }
+  const [{ local, record }, outline] = [input, await outlineOf(input)]
+  const { merges, edit, fullBecause, changes, sent, base, copies = [], stillPublic = [], withheld = [] } = outline
+  const newlyPublic = newlyPublicOf(input, outline)
+  const isUndecided = needsChoice(input) && changes?.length === 0
+  return {
+    merges,
+    edit,
+    fullBecause,
+    changes,
+    copies,
+    rescues: outline.rescues ?? new Map(),
+    newlyPublic,
+    stillPublic,
+    withheld,
+    decisions: decisionsOf(input, outline, newlyPublic),
+    next: {
+      ...record,
+      merges: isUndecided ? undefined : record.merges === true,
+      excluded: excludedEntries(local),
+      isIncomplete: undefined,
+      base
+    },
+    sent
+  }
+}

@@ -1,0 +1,83 @@
+/** Adds the entries that a publish has sent to the record of the folder. */
+import { mapInOrder } from '../../base/async/concurrently.ts'
+import { parentOf } from '../../content/ipfs/dag/path-below.ts'
+import { isSameVersion, markOf } from '../../content/versions/ancestry.ts'
+import { nodeAt, type TreeNode } from '../../content/versions/merge/nodes.ts'
+import type { NameVersion } from '../../content/versions/names.ts'
+import { type BaseEntry, type FolderRecord, seenIn, type SentEntry, successorEntry } from './record.ts'
+import type { Comparison, PlanInput } from './types.ts'
+
+export function sentEntry ({ local, hashed }: Comparison, path: string, storedAt = path): SentEntry {
+  const cid = hashed.entries.get(path)
+  return { path, storedAt, isFolder: cid === undefined, localCid: local.isEncrypted ? undefined : cid?.toString() }
+}
+
+/** Reads the folders that contain these paths, several at a time. */
+export async function readParents (root: TreeNode, paths: Iterable<string>): Promise<void> {
+  const read = async (folder: string) => await (await nodeAt(root, folder))?.entries()
+  for await (const _ of mapInOrder(new Set(Array.from(paths, parentOf)), read));
+}
+
+/** Yields the entries that a version has, with their CIDs there. */
+async function* storedEntries (root: TreeNode, sent: readonly SentEntry[]) {
+  await readParents(root, sent.map(({ storedAt }) => storedAt))
+  for (const entry of sent) {
+    const cid = (await nodeAt(root, entry.storedAt))?.cid?.toString()
+    if (cid !== undefined) yield { ...entry, cid: entry.isFolder ? undefined : cid }
+  }
+}
+
+export interface StoredVersion {
+  readonly version: NameVersion
+  readonly root: TreeNode
+  /** The version that was current before, unless the entries from it may not be in the new one. */
+  readonly previous: NameVersion | undefined
+  /** True if the version equals the folder. */
+  readonly isWhole: boolean
+  /** Returns the digest of a file that was read, and whether all reads have returned the same bytes. */
+  readonly readOf: (path: string) => { readonly digest: string | undefined, readonly isStable: boolean }
+}
+
+/** Returns the record after a publish. `next` and `sent` come from its plan, and `before` is the record until now. */
+export async function recordVersion (
+  before: FolderRecord,
+  { next, sent }: { readonly next: FolderRecord, readonly sent: readonly SentEntry[] },
+  { version, root, previous, isWhole, readOf }: StoredVersion
+): Promise<FolderRecord> {
+  const [base, mark] = [new Map(next.base), markOf(version)]
+  if (previous !== undefined && previous.cid !== version.cid) {
+    for (const [path, entry] of base) {
+      if (isSameVersion(entry.version, previous)) base.set(path, { ...entry, ...seenIn(entry, mark) })
+    }
+  }
+  for (const { path } of sent) base.delete(path)
+  for await (const { path, isFolder, cid, localCid } of storedEntries(root, sent)) {
+    const { digest, isStable } = readOf(path)
+    const entry = {
+      isFolder,
+      cid,
+      digest,
+      localCid: isStable && localCid !== cid ? localCid : undefined,
+      version: mark
+    }
+    base.set(path, successorEntry(before.base.get(path), entry))
+  }
+  const [top, cid] = [base.get(''), isWhole ? version.content : undefined]
+  if (top?.isFolder === true && top.cid !== cid) base.set('', { ...top, cid })
+  return { ...next, base }
+}
+
+/** Returns the record with the entries of a publish that was interrupted after its version was stored. */
+export async function withInterruptedPublish ({ record, state, open }: PlanInput): Promise<FolderRecord> {
+  const { sending, ...rest } = record
+  if (sending === undefined || state === undefined) return rest
+  const own = state.versions.find(({ request }) => request === sending.request)
+  const [base, version] = [new Map<string, BaseEntry>(record.base), own ?? state.current]
+  for await (const { path, isFolder, cid, localCid } of storedEntries(open(version), sending.entries)) {
+    const old = base.get(path)
+    // Without that version, only a CID that was computed from the local bytes shows that the file has arrived.
+    if ((own === undefined && cid !== localCid) || (old?.version?.number ?? -1) >= version.number) continue
+    base.set(path, successorEntry(old, { isFolder, cid, version: markOf(version) }))
+  }
+  return { ...rest, base }
+}

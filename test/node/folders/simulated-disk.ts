@@ -1,0 +1,35 @@
+/** Replacements for two modules, which make a disk ignore case, or lose what was not flushed. */
+import { existsSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** The disk ignores case in each folder whose name starts like this. */
+export const caseless = 'caseless'
+
+function listedIn (folder: string, name: string): string {
+  const names = existsSync(folder) && statSync(folder).isDirectory() ? readdirSync(folder) : []
+  return join(folder, names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? name)
+}
+
+/** Returns the path of the entry that the disk finds. */
+export function resolveCase (path: string): string {
+  const [, top, below = ''] = /^(.*?\/caseless[^/]*)\/(.+)$/s.exec(path) ?? []
+  return top === undefined ? path : below.split('/').reduce(listedIn, top)
+}
+
+const flushed = new Set<string>()
+export const power = { isOff: false }
+
+function contentOf (path: string): string | undefined {
+  const stats = statSync(path, { throwIfNoEntry: false })
+  return stats?.isFile() === true ? `${stats.ino} ${stats.birthtimeMs} ${readFileSync(path, 'utf8')}` : undefined
+}
+
+export async function flushEntries (paths: readonly string[]): Promise<void> {
+  if (power.isOff) throw new Error('the power is off')
+  for (const path of paths) flushed.add(contentOf(resolveCase(path)) ?? '')
+}
+
+/** Empties those of these files that were not flushed, as ext4 does with new files. */
+export function cutPower (paths: readonly string[]): void {
+  for (const path of paths) if (!flushed.has(contentOf(path) ?? '')) truncateSync(path)
+}
