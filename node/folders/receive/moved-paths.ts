@@ -1,7 +1,8 @@
 /** Finds the paths of a base that are missing because the user has moved or renamed them. An update must not restore those. */
 import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import { findMoves, type KeyedFile, movedFolder } from '../../../src/features/folders/moves.ts'
-import { type Base, isRecordFolder } from '../../../src/features/folders/record.ts'
+import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
+import { type Base } from '../../../src/features/folders/record.ts'
 import { sizesOf } from '../../../src/features/folders/survey.ts'
 import { walk } from '../disk/files.ts'
 import { digestAt } from '../disk/same-file.ts'

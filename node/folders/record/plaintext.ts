@@ -1,7 +1,8 @@
 /** Keeps the files of an encrypted folder out of a plaintext upload of a folder around it, or of a part of it. */
 import { dirname, join, relative, sep } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
-import { type FolderSettings, recordFolder } from '../../../src/features/folders/record.ts'
+import { recordFolder } from '../../../src/features/folders/record-folder.ts'
+import { type FolderSettings } from '../../../src/features/folders/record.ts'
 import { matcherOf } from '../disk/exclusions.ts'
 import { listedNames, statsOf } from '../disk/inspect.ts'
 import { legacyMarkPrefix, readRecord } from './load.ts'

@@ -7,7 +7,7 @@
 import { constants } from 'node:fs'
 import { copyFile, link, lutimes, rm, symlink } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
-import { recordFolder } from '../../../src/features/folders/record.ts'
+import { recordFolder } from '../../../src/features/folders/record-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { writeAtomic } from '../../system/files.ts'
 import { UsageError } from '../../system/usage-error.ts'

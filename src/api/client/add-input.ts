@@ -1,4 +1,5 @@
 /** The forms in which an application can pass content to `add`, `put` and `publish`, and the checks for misuse. */
+import { isRecordFolder } from '../../features/folders/record-folder.ts'
 import type { Content, UploadEntry } from '../multipart/writer.ts'
 import { droppedEntries, type DroppedFiles, isDrop } from './browser/dropped-files.ts'
 import { DerivedContent, type UploadEntries } from './requests/upload.ts'
@@ -60,6 +61,10 @@ export const depthFirst = (entries: readonly UploadEntry[]): readonly UploadEntr
   entries.map((entry) => ({ entry, key: entry.path.replaceAll('/', '\0') }))
     .sort((one, other) => one.key === other.key ? 0 : one.key < other.key ? -1 : 1).map(({ entry }) => entry)
 
+/** Orders the entries that a user has selected, and leaves out the records and the trash of a published folder. */
+const selection = (entries: readonly UploadEntry[]): readonly UploadEntry[] =>
+  depthFirst(entries.filter(({ path }) => !path.split('/').some(isRecordFolder)))
+
 function entryOf (item: AddItem): UploadEntry {
   if (item instanceof File) {
     const path = relativePathOf(item)
@@ -87,9 +92,7 @@ export function entriesOf (input: AddInput): UploadEntries | Promise<readonly Up
   if (input instanceof EntryStream) return unused(input)
   if (isAsyncReadable(input)) return lazyEntries(input)
   if (isDrop(input)) {
-    const entries = droppedEntries(input).then((all) =>
-      depthFirst(all.map((entry) => ({ ...entry, isSelected: true })))
-    )
+    const entries = droppedEntries(input).then((all) => selection(all.map((entry) => ({ ...entry, isSelected: true }))))
     // Prevent an unhandled rejection, because `add` awaits the entries only when its results are read.
     entries.catch(() => {})
     return entries
@@ -99,7 +102,7 @@ export function entriesOf (input: AddInput): UploadEntries | Promise<readonly Up
   // A generator is read on demand, because it may open each file as it yields it.
   if (!('length' in items)) return lazyEntries(items)
   const list = [...items]
-  return list.some((item) => relativePathOf(item) !== '') ? depthFirst(list.map(entryOf)) : list.map(entryOf)
+  return list.some((item) => relativePathOf(item) !== '') ? selection(list.map(entryOf)) : list.map(entryOf)
 }
 
 /**

@@ -145,7 +145,7 @@ export class Model {
     await this.publish(person, ...this.#settings.remembered, '--exclude', 'drafts', ...flags)
   }
 
-  async update (person: Person): Promise<RunResult> {
+  async update (person: Person): Promise<void> {
     const [{ files }, { keys }] = [person, this.#settings]
     const dryRun = await person.tryUpdate(...keys, '--dry-run')
     expect(person.files).toEqual(files)
@@ -156,7 +156,6 @@ export class Model {
       expect([result.code, changeLines(result)]).toEqual([dryRun.code, changeLines(dryRun)])
     }
     this.oracle.checkUpdate(files, person.files, textsIn(join(person.folder, '.pinswarm/trash')))
-    return result
   }
 
   /** Cuts the power during or after an update. */

@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterEach, expect, it, onTestFailed, vi } from 'vitest'
-import type * as files from '../../../node/folders/disk/files.ts'
+import type * as diskFiles from '../../../node/folders/disk/files.ts'
 import { generateKey } from '../../../src/content/encryption/age.ts'
 import { RandomSource } from '../../chaos/simulation/scenario.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
@@ -15,7 +15,7 @@ import { caseless } from './simulated-disk.ts'
 
 vi.mock('../../../node/folders/disk/flush.ts', async () => await import('./simulated-disk.ts'))
 vi.mock('../../../node/folders/disk/files.ts', async (original) => {
-  const [actual, { resolveCase }] = [await original<typeof files>(), await import('./simulated-disk.ts')]
+  const [actual, { resolveCase }] = [await original<typeof diskFiles>(), await import('./simulated-disk.ts')]
   return { ...actual, onDisk: (path: string) => actual.onDisk(resolveCase(path)) }
 })
 
@@ -69,8 +69,12 @@ it.each(seeds)('loses and exposes nothing, and converges (seed %i)', { timeout: 
   for (const person of people) await model.update(person)
   const [{ current }, heads] = [await family.state(), await model.heads()]
   model.oracle.checkHeads(heads)
-  for (const person of people) expect(await model.update(person)).toMatchObject({ stdout: '' })
-  for (const person of people) await model.publish(person)
+  for (const person of people) {
+    const { files } = person
+    await model.update(person)
+    await model.publish(person)
+    expect(person.files).toEqual(files)
+  }
   expect([people[0].files, people[1].files]).toMatchObject([...heads, ...heads])
   expect((await family.state()).current).toEqual(current)
 })

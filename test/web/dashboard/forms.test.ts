@@ -133,13 +133,14 @@ describe('file handling', () => {
     }))
   })
 
-  it('groups the files of a folder and sorts them by path', async () => {
+  it('groups the files of a folder without its .pinswarm, and sorts them by path', async () => {
     const inFolder = (path: string): File =>
       Object.defineProperty(new File(['x'], path.split('/').at(-1) ?? ''), 'webkitRelativePath', { value: path })
     const [folder, lone] = await itemsOf([
       inFolder('album/z.txt'),
       new File(['four'], 'lone.txt'),
       inFolder('album/b/a.txt'),
+      inFolder('album/.pinswarm/trash/old.txt'),
       inFolder('album/a.txt')
     ])
     expect(lone).toMatchObject({ title: 'lone.txt', isFolder: false, bytes: 4 })

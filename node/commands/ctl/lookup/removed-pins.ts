@@ -97,8 +97,8 @@ export function nameOfPin (json: JsonObject): string {
 }
 
 /**
- * Maps each CID to the other versions, stored or removed, that have the same content. Call this before erasing, which
- * deletes the records of removed versions.
+ * Maps each CID of a version, or of its content, to the other versions that have the same content, even removed ones.
+ * Call this before erasing, which deletes the records of removed versions.
  */
 export async function versionsKeeping (
   { client, signal }: CtlContext,
@@ -110,7 +110,8 @@ export async function versionsKeeping (
     .catch(() => [])
   const [versions, erased] = [new Map(lists.flat().map((version) => [version.cid, version])), new Set(cids)]
   const others = Map.groupBy([...versions.values()].filter(({ cid }) => !erased.has(cid)), ({ content }) => content)
-  return new Map(cids.map((cid) => [cid, others.get(versions.get(cid)?.content ?? cid) ?? []]))
+  const known = cids.filter((cid) => versions.has(cid) || others.has(cid))
+  return new Map(known.map((cid) => [cid, others.get(versions.get(cid)?.content ?? cid) ?? []]))
 }
 
 /** On a terminal, warns that removing these pins revokes their private links. Each pin is a CID or `/ipfs/CID`. */

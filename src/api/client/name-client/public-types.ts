@@ -1,6 +1,7 @@
 /** The public types of the names API, which the package's entry points re-export. */
 export type { Decryption, Encryption } from '../../../content/encryption/cipher.ts'
 export type {
+  Ancestry,
   AttributeSettings,
   NameHeads,
   Names,
