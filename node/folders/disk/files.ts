@@ -3,8 +3,8 @@
  * call, which makes uploading thousands of them cheap.
  */
 import { createHash } from 'node:crypto'
-import type { BigIntStats, Stats } from 'node:fs'
 import {
+  type BigIntStats,
   closeSync,
   createReadStream,
   fstatSync,
@@ -13,7 +13,8 @@ import {
   readFileSync,
   readlinkSync,
   readSync,
-  realpathSync
+  realpathSync,
+  type Stats
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { getSystemErrorMap } from 'node:util'
@@ -341,17 +342,22 @@ export interface Totals {
   readonly bytes: number
 }
 
+/** Receives an entry. Only a regular file has `stats`. */
+export type OnEntry = (found: Found, stats?: BigIntStats) => void
+
 /** Counts the files at or below `path`, and adds up their sizes. */
-export async function totalsAt (path: string, options: WalkOptions, onEntry?: (found: Found) => void): Promise<Totals> {
+export async function totalsAt (path: string, options: WalkOptions, onEntry?: OnEntry): Promise<Totals> {
   let [files, bytes] = [0, 0]
   for await (const found of walk(path, options)) {
-    onEntry?.(found)
-    if (found.kind !== 'directory') files++
+    let stats: BigIntStats | undefined
     try {
-      if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
+      if (found.kind === 'file') stats = lstatSync(onDisk(found.path), { bigint: true, throwIfNoEntry: false })
     } catch (cause) {
       skip(found, fileError('lstat', found.path, cause), options)
     }
+    onEntry?.(found, stats)
+    if (found.kind !== 'directory') files++
+    bytes += Number(stats?.size ?? 0)
   }
   return { files, bytes }
 }

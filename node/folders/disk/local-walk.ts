@@ -12,7 +12,16 @@ import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
 import { type Exclusion } from '../../../src/features/folders/record.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { type ExclusionFlags, Exclusions } from './exclusions.ts'
-import { attributesOf, entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'
+import {
+  attributesOf,
+  entriesAt,
+  type Found,
+  type OnEntry,
+  type Totals,
+  totalsAt,
+  walk,
+  type WalkOptions
+} from './files.ts'
 import type { OwnFolder } from './own-folders.ts'
 import { isTemporary } from './partial.ts'
 import { locationsOf } from './patterns.ts'
@@ -61,7 +70,7 @@ export interface LocalSource {
   /** Lists its entries without opening a file. */
   readonly paths: () => AsyncIterable<Found>
   /** Passes each entry that it counts to `onEntry`. */
-  readonly totals: (options?: ReadOptions, onEntry?: (found: Found) => void) => Promise<Totals>
+  readonly totals: (options?: ReadOptions, onEntry?: OnEntry) => Promise<Totals>
   /** Yields the upload entries, with `name` as their root. */
   readonly entries: (name: string, options?: ReadOptions) => AsyncIterable<UploadEntry>
 }

@@ -22,8 +22,13 @@ export class EncryptedPaths {
     for (const [folder, records] of Map.groupBy(encrypted, (each) => each.folder)) known.set(folder, records)
   }
 
+  /** False if only folders can be encrypted, because the state folder knows nothing that is. */
+  get hasFiles (): boolean {
+    return this.#known.size > 0
+  }
+
   has (path: string, isFolder: boolean): boolean {
-    if (this.#known.size > 0 && this.#known.has(shortHash(path))) return true
+    if (this.hasFiles && this.#known.has(shortHash(path))) return true
     return isFolder && this.#folders.getOrInsertComputed(path, () => {
       const records = join(path, recordFolder)
       // The records of another user cannot be read, and may say that the folder is encrypted.
@@ -85,6 +90,7 @@ export class PlaintextScope {
   }
 
   readonly leavesOut = (path: string, isFolder: boolean): boolean => {
+    if (!isFolder && !this.#paths.hasFiles) return false
     if (!this.#paths.has(join(this.#source, path), isFolder) || this.#allows(path)) return false
     this.leftOut.add(path)
     return true

@@ -5,7 +5,7 @@ import type { Encryption } from '../../../src/content/encryption/cipher.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { chunksOf, type Found, realPathOf, statOf, type Totals } from '../disk/files.ts'
+import { chunksOf, type Found, type OnEntry, realPathOf, statOf, type Totals } from '../disk/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions, SourceScope } from '../disk/local-walk.ts'
 import { ReadLog } from '../disk/read-log.ts'
 
@@ -68,7 +68,7 @@ export class LocalContent {
     return this.#source.paths()
   }
 
-  async totals (options?: ReadOptions, onEntry?: (found: Found) => void): Promise<Totals> {
+  async totals (options?: ReadOptions, onEntry?: OnEntry): Promise<Totals> {
     return await this.#source.totals(options, onEntry)
   }
 

@@ -5,9 +5,12 @@
  * The first line of the file is the SHA-256 of the rest. The second names the source and the options. Each further line is
  * `<CID> <DAG size> <key>`. If an unchanged file or folder has another CID in the stored version, the line has that CID.
  */
+import { base32 } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
+import type { BigIntStats } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { formatCid } from '../../../src/base/encoding/cid-text.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Linked } from '../../../src/content/adder/directory.ts'
 import { writeAtomic } from '../../system/files.ts'
@@ -22,6 +25,13 @@ import { sha256, withChecksum, withoutChecksum } from '../record/places.ts'
  * earlier change to the disk, which takes up to 35 s by default.
  */
 const settleTime = 60_000
+
+/** Returns a text that any later change of a file alters. Returns undefined if its last change is too recent for that. */
+export function stampOf (stats: BigIntStats | undefined): string | undefined {
+  const settledBefore = Date.now() - settleTime
+  if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
+  return `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino}`
+}
 
 /** The formats differ only in their number, because only a cache of an earlier release can stand in for a base. */
 const [earlierFormat, format] = [2, 3]
@@ -48,7 +58,11 @@ export function decodeFileCache (text: string, header: string): Map<string, Link
   for (const line of first === header ? lines : []) {
     const [, cid = '', size, key = ''] = /^(\w{1,200}) (\d{1,15}) (.+)$/s.exec(line) ?? []
     try {
-      entries.set(key, { cid: CID.parse(cid), size: Number(size) })
+      // `CID.parse` would also create a Map for each CID.
+      entries.set(key, {
+        cid: cid.startsWith('b') ? CID.decode(base32.decode(cid)) : CID.parse(cid),
+        size: Number(size)
+      })
     } catch { /* The file is read again. */ }
   }
   return entries
@@ -120,13 +134,11 @@ export class FileCache {
    * Returns the CID of a file that has not changed. Call it before the file is read, so that a change during the read
    * invalidates the result that `set` stores.
    */
-  lookUp ({ path, relative }: Found): Linked | undefined {
-    const settledBefore = Date.now() - settleTime
-    const stats = statsOf(path)
+  lookUp ({ path, relative }: Found, stamp = stampOf(statsOf(path))): Linked | undefined {
     this.#reading.delete(relative)
     this.#keys.delete(relative)
-    if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
-    const key = `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino} ${JSON.stringify(relative)}`
+    if (stamp === undefined) return undefined
+    const key = `${stamp} ${JSON.stringify(relative)}`
     const known = this.#use(key)
     this.#keys.set(relative, key)
     if (known === undefined) this.#reading.add(relative)
@@ -166,7 +178,7 @@ export class FileCache {
     if (this.#file === undefined || !this.#isChanged || this.#isFrozen) return
     this.#isChanged = false
     try {
-      const lines = Array.from(this.#current, ([key, { cid, size }]) => `${cid} ${size} ${key}`)
+      const lines = Array.from(this.#current, ([key, { cid, size }]) => `${formatCid(cid)} ${size} ${key}`)
       const text = [this.#header(format), ...lines].join('\n')
       await writeAtomic(this.#file, withChecksum(text), 0o600)
     } catch { /* The next publish reads the files again. */ }

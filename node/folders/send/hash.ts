@@ -10,13 +10,14 @@ import { type Attributes, importFolder, importSingleFile } from '../../../src/fe
 import type { ClientContext } from '../../client/context.ts'
 import { type Found, streamedEntries, type Totals } from '../disk/files.ts'
 import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
+import type { OpenSource } from './source.ts'
 
 export interface HashedContent extends HashedTree {
   /** The stored ciphertexts of the files of which only the attributes have changed. */
   readonly ciphertexts?: ReadonlyMap<string, StoredNode> | undefined
 }
 
-export interface HashSource extends EncryptedSource {
+export interface HashSource extends EncryptedSource, Pick<OpenSource, 'stamps'> {
   /** The file count and the size of the whole content, including any files that need not be read or uploaded. */
   readonly totals: Totals
   readonly attributes: Attributes
@@ -48,7 +49,8 @@ export async function hashContent (context: ClientContext, source: HashSource): 
   }
   const encrypted = content.encryption
     && await findCiphertexts(context, source, (read) => bar?.update(bytes += read)).finally(bar?.clear)
-  const lookUp = (file: Found): Linked | undefined => encrypted ? encrypted.linkOf(file) : cache.lookUp(file)
+  const lookUp = (file: Found): Linked | undefined =>
+    encrypted ? encrypted.linkOf(file) : cache.lookUp(file, source.stamps.get(file.relative))
   const unchanged = new Map<string, Linked>()
   const skips = (file: Found): boolean => {
     const known = lookUp(file)

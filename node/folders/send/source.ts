@@ -6,6 +6,7 @@ import { UsageError } from '../../system/usage-error.ts'
 import type { Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
 import { LocalContent } from './content.ts'
+import { stampOf } from './file-cache.ts'
 
 export interface SourceOptions {
   readonly share: boolean
@@ -22,6 +23,8 @@ export interface OpenSource {
   readonly totals: Totals
   /** The paths of its entries. The value is true for a folder. */
   readonly listing: ReadonlyMap<string, boolean>
+  /** The result of `stampOf` for each path, which saves the cache a second system call. */
+  readonly stamps: ReadonlyMap<string, string | undefined>
 }
 
 export const walkPolicy = ({ share, hidden }: SourceOptions): WalkPolicy => ({
@@ -32,8 +35,12 @@ export const walkPolicy = ({ share, hidden }: SourceOptions): WalkPolicy => ({
 /** Opens and lists a file or folder. */
 export async function openSource (walk: LocalWalk, path: string, scope: SourceScope): Promise<OpenSource> {
   const [content, listing] = [new LocalContent(path, walk, scope), new Map<string, boolean>()]
-  const totals = await content.totals({}, ({ relative, kind }) => listing.set(relative, kind === 'directory'))
-  return { path, content, totals, listing }
+  const stamps = new Map<string, string | undefined>()
+  const totals = await content.totals({}, ({ relative, kind }, stats) => {
+    listing.set(relative, kind === 'directory')
+    stamps.set(relative, stampOf(stats))
+  })
+  return { path, content, totals, listing, stamps }
 }
 
 /** Warns about the files that a walk has left out. Throws if one of its sources must not be published. */

@@ -13,7 +13,7 @@ import { sentEntry } from './settle.ts'
 import { StoredView } from './stored-view.ts'
 import type { Comparison, Outline, PlannedEdit } from './types.ts'
 
-const noEdit: PlannedEdit = { remove: [], move: [], uploads: new Map() }
+export const noEdit: PlannedEdit = { remove: [], move: [], uploads: new Map() }
 
 /** Compares the folder with the current version. */
 async function compare (input: Comparison, stored: TreeNode, wanted: TreeNode) {

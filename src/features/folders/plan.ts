@@ -3,8 +3,9 @@ import { toArray } from '../../base/async/to-array.ts'
 import { changesBetween } from '../../content/versions/changes.ts'
 import { decisionsOf, excludedEntries, needsChoice } from './decisions.ts'
 import { PathNode } from './local-tree.ts'
+import { isInStep } from './merge-changes.ts'
 import { planMerge } from './plan-merge.ts'
-import { planReplacement } from './plan-replacement.ts'
+import { noEdit, planReplacement } from './plan-replacement.ts'
 import { withInterruptedPublish } from './settle.ts'
 import { surveyFolder } from './survey.ts'
 import type { FolderPlan, Outline, PlanInput } from './types.ts'
@@ -27,7 +28,13 @@ async function planCreation ({ local: { listing } }: PlanInput): Promise<Outline
 async function outlineOf (input: PlanInput): Promise<Outline> {
   const { local, record, state, options } = input
   if (state === undefined) return await planCreation(input)
-  const hashed = await local.hash()
+  const [hashed, top] = [await local.hash(), record.base.get('')]
+  const isAsRecorded = top?.isFolder === true && isInStep(top, state)
+    && [top.cid, hashed.root.cid.toString()].every((cid) => cid === state.current.content)
+  // If neither side has changed since a publish of the whole folder, its paths need not be compared.
+  if (isAsRecorded && !options.isFull && record.merges !== true) {
+    return { merges: false, edit: noEdit, changes: [], base: record.base, sent: [], removed: [], returning: [] }
+  }
   const comparison = { ...input, ...await surveyFolder(local, hashed, record.base), state, hashed }
   return await (record.merges === true && !options.changesRecipients ? planMerge : planReplacement)(comparison)
 }

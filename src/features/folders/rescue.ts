@@ -1,5 +1,6 @@
 /** Finds other people's files that a publish without `--merge` is about to remove or revert. */
 import { mapInOrder } from '../../base/async/concurrently.ts'
+import { formatCid } from '../../base/encoding/cid-text.ts'
 import { pathBelow } from '../../content/ipfs/dag/path-below.ts'
 import { safeFileName } from '../../content/ipfs/dag/portable-names.ts'
 import { mergedHeads } from '../../content/versions/merge/heads.ts'
@@ -26,7 +27,10 @@ export async function entriesOfHeads (input: Comparison): Promise<Entries> {
 /** Returns the files among `heads` whose bytes the folder neither has nor has had, by their path. */
 export async function othersFiles (input: Comparison, heads: Entries): Promise<ReadonlyMap<string, StoredNode>> {
   const { local, record: { base }, hashed: { entries, folderBlocks } } = input
-  const own = new Set([...Array.from(entries.values(), String), ...Array.from(base.values(), ({ cid }) => cid)])
+  const own = new Set([
+    ...Array.from(entries.values(), (cid) => cid && formatCid(cid)),
+    ...Array.from(base.values(), ({ cid }) => cid)
+  ])
 
   async function hasBytes (stored: string, node: StoredNode): Promise<boolean> {
     const path = entries.get('') !== undefined && stored === singleName(input) ? '' : stored

@@ -1,5 +1,6 @@
 /** Adds the entries that a publish has sent to the record of the folder. */
 import { mapInOrder } from '../../base/async/concurrently.ts'
+import { formatCid } from '../../base/encoding/cid-text.ts'
 import { parentOf } from '../../content/ipfs/dag/path-below.ts'
 import { isSameVersion, markOf } from '../../content/versions/ancestry.ts'
 import { nodeAt, type TreeNode } from '../../content/versions/merge/nodes.ts'
@@ -9,7 +10,12 @@ import type { Comparison, PlanInput } from './types.ts'
 
 export function sentEntry ({ local, hashed }: Comparison, path: string, storedAt = path): SentEntry {
   const cid = hashed.entries.get(path)
-  return { path, storedAt, isFolder: cid === undefined, localCid: local.isEncrypted ? undefined : cid?.toString() }
+  return {
+    path,
+    storedAt,
+    isFolder: cid === undefined,
+    localCid: local.isEncrypted ? undefined : cid && formatCid(cid)
+  }
 }
 
 /** Reads the folders that contain these paths, several at a time. */

@@ -1,5 +1,6 @@
 /** Finds what the user has changed in a folder since its base. It does not look at the name. */
 import type { CID } from 'multiformats/cid'
+import { formatCid } from '../../base/encoding/cid-text.ts'
 import { parentOf, splitPath } from '../../content/ipfs/dag/path-below.ts'
 import type { HashedTree, LocalTree } from './local-tree.ts'
 import { findMoves, type KeyedFile } from './moves.ts'
@@ -51,7 +52,7 @@ export async function surveyFolder (local: LocalTree, hashed: HashedTree, base: 
 
   const changed = new Set<string>()
   for (const [path, cid] of hashed.entries) {
-    const [entry, text] = [present.get(path), cid?.toString()]
+    const [entry, text] = [present.get(path), cid && formatCid(cid)]
     const isSame = entry?.isFolder === (cid === undefined)
       && (cid === undefined || text === entry.cid || text === entry.localCid
         || await hasRecordedBytes(path, cid, entry))
