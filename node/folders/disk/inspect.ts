@@ -1,7 +1,7 @@
 /** Asks the disk how it spells a path, and what identifies an entry. */
 import { hash } from 'node:crypto'
 import { type BigIntStats, lstatSync, readdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { nameOfBytes } from '../../../src/base/encoding/file-names.ts'
 import { pathBelow, splitPath } from '../../../src/content/ipfs/dag/path-below.ts'
 import { foldedName } from '../../../src/content/ipfs/dag/portable-names.ts'
@@ -74,7 +74,7 @@ export function fingerprintsOf (path: string): readonly string[] {
   if (stats === undefined) return []
   const content = stats.isDirectory()
     ? listedNames(path)?.toSorted().join('/')
-    : stats.size > 0n && `${stats.size} ${stats.mtimeNs}`
+    : stats.size > 0n && `${stats.size} ${stats.mtimeNs} ${basename(path)}`
   // Without a time of birth, a new entry cannot be told from a deleted one whose inode it reuses.
   return [stats.birthtimeNs > 0n && `/${stats.ino} ${stats.birthtimeNs}`, content]
     .flatMap((value) => value ? hash('sha256', value, 'base64url').slice(0, 11) : [])

@@ -59,6 +59,8 @@ export interface ReadOptions {
 export interface SourceScope {
   /** The exclusions that the source remembers. */
   readonly exclusions?: readonly Exclusion[]
+  /** Returns true for a path that a folder around the source excludes. The path of a folder ends with a slash. */
+  readonly isExcludedAbove?: (relative: string) => boolean
   /** Returns true for a path below the source that must not be stored as plaintext. */
   readonly isEncrypted?: ((relative: string, isFolder: boolean) => boolean) | undefined
 }
@@ -120,13 +122,14 @@ export class LocalWalk {
    * Opens the file or folder at `path`. If the caller has resolved a symbolic link, `given` is the path as the user
    * wrote it, against which the exclusion patterns are resolved.
    */
-  open (path: string, given = path, { exclusions, isEncrypted }: SourceScope = {}): LocalSource {
+  open (path: string, given = path, { exclusions, isExcludedAbove, isEncrypted }: SourceScope = {}): LocalSource {
     if (locationsOf(path).some((each) => each.split(sep).some(isRecordFolder))) {
       throw new UsageError(
         `${given} belongs to the records and the trash of a folder, which are never stored. Copy it elsewhere first`
       )
     }
-    const isExcluded = this.#exclusions.below(given, exclusions)
+    const isExcludedHere = this.#exclusions.below(given, exclusions)
+    const isExcluded = (relative: string): boolean => isExcludedHere(relative) || isExcludedAbove?.(relative) === true
     const optionsOf = ({ selection, skips }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
       includes: (found) =>
@@ -222,7 +225,7 @@ export class LocalWalk {
     else if (found.kind === 'other' && this.#policy.skipsSpecial === true) this.#special.add(found.relative)
     else if (isEncrypted?.(found.relative, found.kind === 'directory') === true) {
       this.#notes.add(
-        `skipped: ${found.path} is encrypted elsewhere. To store it as plaintext too, use --allow-plaintext`
+        `skipped: ${found.path} is encrypted for another name. To store it as plaintext too, use --allow-plaintext`
       )
     } else return true
     return false

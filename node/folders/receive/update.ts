@@ -135,6 +135,7 @@ export async function updateInPlace (
   const trash = await trashOf(context, target.pin?.name, path)
   // A folder that has stopped merging can still have a trash.
   if (!isDryRun) await (trash ?? new Trash(path)).purge(emptyTrash)
+  if (emptyTrash && !isDryRun) note(context, 'The trash of this folder was emptied.')
   const base = await DownloadBase.open(context, target, path, { decryption, isDryRun })
   const updater = new Updater(path, {
     ...events,

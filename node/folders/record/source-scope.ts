@@ -1,11 +1,12 @@
 /** Applies what folders remember to `add` and `name put`, which keep no base of their own. */
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
+import type { Exclusion } from '../../../src/features/folders/record.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { note } from '../../client/notes.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { Exclusions } from '../disk/exclusions.ts'
+import { Exclusions, matcherOf } from '../disk/exclusions.ts'
 import { realPathOf, statOf } from '../disk/files.ts'
 import type { SourceScope } from '../disk/local-walk.ts'
 import { currentExclusions } from './exclusions.ts'
@@ -31,10 +32,18 @@ export interface ScopeOptions {
   readonly allowPlaintext: boolean | undefined
 }
 
+async function exclusionsOf ({ record }: RecordStore, path: string): Promise<readonly Exclusion[]> {
+  const given = await Exclusions.read({ exclude: [], ignoreFile: [] })
+  const { exclusions, problems: [problem] } = await currentExclusions(record, path, { given, unexclude: [] })
+  if (problem !== undefined) throw new UsageError(`${problem}. Correct it, or publish the folder first`)
+  return exclusions
+}
+
 export class SourceScopes {
   readonly #context: ClientContext
   readonly #options: ScopeOptions
   readonly #paths: EncryptedPaths
+  readonly #matchers = new Map<string, Promise<(path: string) => boolean>>()
   readonly #opened: Array<readonly [RecordStore, PlaintextScope]> = []
 
   constructor (context: ClientContext, options: ScopeOptions) {
@@ -48,21 +57,39 @@ export class SourceScopes {
     const { name, state, isEncrypted, allowPlaintext } = this.#options
     const stats = statOf(given)
     const path = stats.isDirectory() ? realPathOf(given) : join(realPathOf(dirname(resolve(given))), basename(given))
+    const isExcludedAbove = await this.#exclusionsAbove(path, stats.isDirectory())
+    if (isExcludedAbove('')) {
+      throw new UsageError(
+        `a folder around ${given} excludes it from ${
+          JSON.stringify(name)
+        }, so it is not stored. Publish that folder with --unexclude, or copy the entry out of it`
+      )
+    }
     // A command can have thousands of files as its sources.
     if (!stats.isDirectory() && (isEncrypted || await this.#paths.around(path) === undefined)) return {}
     const store = await RecordStore.open(this.#context, { name, path, state })
-    const none = await Exclusions.read({ exclude: [], ignoreFile: [] })
-    const { exclusions, problems: [problem] } = await currentExclusions(store.record, path, {
-      given: none,
-      unexclude: []
-    })
-    if (problem !== undefined) throw new UsageError(`${problem}. Correct it, or publish the folder first`)
-    if (isEncrypted) return { exclusions }
+    const exclusions = await exclusionsOf(store, path)
+    if (isEncrypted) return { exclusions, isExcludedAbove }
     const scope = new PlaintextScope(this.#paths, path, store.record, allowPlaintext)
     const around = publishesPlaintext(store) && allowPlaintext !== false ? undefined : await scope.forbiddenBy()
     if (around !== undefined) throw plaintextRefusal(path, around)
     this.#opened.push([store, scope])
-    return { exclusions, isEncrypted: scope.leavesOut }
+    return { exclusions, isExcludedAbove, isEncrypted: scope.leavesOut }
+  }
+
+  /** Returns a function that checks if the folders above a source exclude one of its paths from the name. */
+  async #exclusionsAbove (source: string, isFolder: boolean): Promise<(path: string) => boolean> {
+    const [{ name, state }, matchers] = [this.#options, [] as Array<(path: string) => boolean>]
+    for (let folder = source; name !== '' && folder !== dirname(folder);) {
+      const path = folder = dirname(folder)
+      const matches = await this.#matchers.getOrInsertComputed(
+        path,
+        async () => matcherOf(await exclusionsOf(await RecordStore.open(this.#context, { name, path, state }), path))
+      )
+      const prefix = relative(path, source).replaceAll(sep, '/') + (isFolder ? '/' : '')
+      matchers.push((each) => matches(prefix + each))
+    }
+    return (path) => matchers.some((matches) => matches(path))
   }
 
   /** Makes the sources remember `--allow-plaintext`. Call it after they have been walked. */

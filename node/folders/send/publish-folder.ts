@@ -18,6 +18,7 @@ import { note } from '../../client/notes.ts'
 import { findName, type SendOptions } from '../../client/send-version.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
+import { RecordStore } from '../record/store.ts'
 import type { Decide, OpenFolder } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
@@ -70,9 +71,21 @@ export async function requireAcceptable (
   }
 }
 
+/** Returns a record without the changes that make a publish send or remove more. Those need a publish that succeeds. */
+function tightened ({ record: old }: RecordStore, record: FolderRecord): FolderRecord {
+  const dropped = old.exclusions.filter(({ given }) => !record.exclusions.some((each) => each.given === given))
+  return {
+    ...record,
+    merges: old.merges === true || record.merges,
+    exclusions: [...dropped, ...record.exclusions],
+    unexcluded: record.unexcluded.filter((text) => old.unexcluded.includes(text)),
+    plaintext: record.plaintext.filter((path) => old.plaintext.includes(path))
+  }
+}
+
 /**
  * Saves the options before anything is sent, so that a failed upload does not let the next run expose files. Raises an
- * alert if a job starts to leave out an encrypted folder. Returns the saved record.
+ * alert if a job starts to leave out an encrypted folder. Returns the record with those options.
  */
 async function rememberOptions (context: ClientContext, folder: OpenFolder): Promise<FolderRecord> {
   const [{ job }, { name, state, isReadable, store, record, encryption, leftOut, content }] = [context, folder]
@@ -93,7 +106,7 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
   }
   // An empty base would make the next publish take every file of the name for someone else's.
   const author = isReadable && (record.merges === true || record.base.size > 0) ? state?.current.author : undefined
-  await saveRecord(context, store, saved, { author })
+  await saveRecord(context, store, tightened(store, saved), { author })
   return saved
 }
 
@@ -141,7 +154,7 @@ async function apply (
   const request = crypto.randomUUID()
   // Without these entries, a file that is stored now and deleted later would stay in the name.
   if (record.merges === true && plan.sent.length > 0) {
-    await saveRecord(context, store, { ...record, sending: { request, entries: plan.sent } })
+    await saveRecord(context, store, { ...tightened(store, record), sending: { request, entries: plan.sent } })
   }
   const optionsFor = (applied: PlannedPublish): SendOptions => ({
     ...options,

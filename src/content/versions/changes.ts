@@ -63,3 +63,7 @@ export const countsText = ({ added, changed, removed }: ChangeCounts): string =>
 
 /** Returns the path to show for a change, or `name` if the change concerns the whole content. */
 export const changePath = ({ path, isFolder }: Change, name: string): string => (path || name) + (isFolder ? '/' : '')
+
+/** Returns the paths of the files that were added or changed. */
+export const storedFiles = (changes: readonly Change[]): readonly string[] =>
+  changes.flatMap(({ change, path, isFolder }) => change === 'removed' || isFolder ? [] : path)

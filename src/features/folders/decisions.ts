@@ -91,7 +91,7 @@ export function decisionsOf (input: PlanInput, outline: Outline, newlyPublic: re
       'withdrawn',
       listing(
         returning,
-        `these files were taken out of ${name}, and would ${options.share ? 'be public again' : 'come back'}`
+        `these files were removed or replaced in ${name}, and would ${options.share ? 'be public again' : 'come back'}`
       )
     ],
     [

@@ -1,6 +1,6 @@
 /** Decides what publishing a local file or folder does. Nothing here writes to the disk or to the cluster. */
 import { toArray } from '../../base/async/to-array.ts'
-import { changesBetween } from '../../content/versions/changes.ts'
+import { changesBetween, storedFiles } from '../../content/versions/changes.ts'
 import { decisionsOf, excludedEntries, needsChoice } from './decisions.ts'
 import { PathNode } from './local-tree.ts'
 import { isInStep } from './merge-changes.ts'
@@ -44,9 +44,7 @@ function newlyPublicOf (
   { changes, withheld = [], base, sent }: Outline
 ): readonly string[] {
   if (!options.share) return []
-  if (state?.current.shared === true && changes !== undefined) {
-    return changes.flatMap(({ change, path, isFolder }) => change === 'removed' || isFolder ? [] : path)
-  }
+  if (state?.current.shared === true && changes !== undefined) return storedFiles(changes)
   const unsent = new Set([...withheld, ...[...base.keys()].filter((path) => base.get(path)?.isWithdrawn)])
   for (const { path } of sent) unsent.delete(path)
   return [...local.listing].flatMap(([path, isFolder]) => isFolder || unsent.has(path) ? [] : path)

@@ -1,5 +1,5 @@
 /** Tests the ordinary accidents in which a folder could expose files. */
-import { appendFile, cp, rename, rm, writeFile } from 'node:fs/promises'
+import { appendFile, cp, rename, rm, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RecordStore } from '../../../node/folders/record/store.ts'
@@ -117,6 +117,38 @@ describe('an exclusion', () => {
     await anna.publish('--share', '--allow-shrink')
     await anna.succeed('name', 'put', 'photos', `${anna.folder}/.`, '--share')
     expect(await family.files()).toEqual(published)
+  })
+
+  it('applies to name put of a part of its folder', async () => {
+    const { family, anna, at } = await alone({ ...site, 'sub/page': 'page', 'sub/key.pem': 'secret' })
+    await anna.publish('--share', '--exclude', 'drafts', '--exclude', '*.pem')
+    expect(await anna.succeed('name', 'put', 'photos', at('sub'), 'copy/', '--share')).toContain(
+      'Made public: copy/sub/page\n'
+    )
+    for (const path of ['drafts', 'drafts/plan', 'sub/key.pem']) {
+      expect(await anna.run('name', 'put', 'photos', at(path), '--share')).toMatchObject(
+        failure('excludes it from "photos"')
+      )
+    }
+    expect(Object.values(await family.files())).not.toContain('secret')
+  })
+
+  it('is not dropped by a publish that is refused, and neither is --merge', async () => {
+    const { family, anna } = await alone(site)
+    await anna.publish('--share', '--merge', '--exclude', 'drafts')
+    for (const flags of [[], ['--merge=false']]) {
+      expect((await anna.tryPublish('--unexclude', 'drafts', ...flags)).code).not.toBe(0)
+    }
+    expect(await anna.publish('--share')).toContain('publishes with --merge')
+    expect(await family.files()).toEqual(published)
+  })
+
+  it('is not confused with another file of the same size and date', async () => {
+    const { anna, at } = await alone({ 'sub/page': 'one', 'sub/key.pem': 'two' })
+    for (const path of ['sub/page', 'sub/key.pem']) await utimes(at(path), 1000, 1000)
+    await anna.publish('--share', '--exclude', '*.pem')
+    await anna.move('sub', 'other')
+    expect(await anna.publish('--share')).toContain('Made public: other/page\n')
   })
 
   it('survives a command that was already running when it was added', async () => {

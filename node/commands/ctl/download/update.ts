@@ -49,7 +49,7 @@ export async function runUpdate (context: CtlContext, request: UpdateRequest): P
   if (trash?.count) {
     note(
       context,
-      `The ${plural(trash.count, 'replaced file stays', 'replaced files stay')} in ${trash.path} for 30 days.`
+      `${plural(trash.count, 'replaced file stays', 'replaced files stay')} in ${trash.path} for 30 days.`
     )
   }
   if (removed.length > 0) {
@@ -60,7 +60,7 @@ export async function runUpdate (context: CtlContext, request: UpdateRequest): P
     )
   }
   if (own.length > 0) {
-    note(context, `Only on this computer, and left alone: ${shortList(own)}`, 'A publish of the folder would add them.')
+    note(context, `Only on this computer, and left alone: ${shortList(own)}`, 'A publish of the folder may add them.')
   }
   requireExact(
     deviations.map((each) => ({ ...each, entry: each.entry || basename(path) })),

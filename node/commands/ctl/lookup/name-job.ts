@@ -32,6 +32,6 @@ export async function mentionJob (context: CtlContext, name: string): Promise<vo
   if (id === undefined) return
   note(
     context,
-    `The job ${id} publishes ${name}. It does not bring back files that you have taken out, and may fail while its source still has them. Delete or exclude them there, or run: ${sameMachine} jobs rm ${id}`
+    `The job ${id} publishes ${name}. It does not bring back files that you have taken out, and may fail while its source still has them. Make the same change there, or run: ${sameMachine} jobs rm ${id}`
   )
 }

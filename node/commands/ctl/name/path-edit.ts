@@ -4,6 +4,7 @@ import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
+import { storedFiles } from '../../../../src/content/versions/changes.ts'
 import { commitChange } from '../../../../src/content/versions/commit.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
@@ -87,7 +88,8 @@ async function report (
     context.err(`The new version could not be read: ${printable(errorText(error))}\n`)
     return undefined
   })
-  await reportVersion(context, { ...outcome, ...uploaded && { uploaded }, changes }, before)
+  const newlyPublic = version.shared && before?.current.shared !== false ? storedFiles(changes ?? []) : []
+  await reportVersion(context, { ...outcome, ...uploaded && { uploaded }, changes, effects: { newlyPublic } }, before)
 }
 
 /**

@@ -33,7 +33,7 @@ function remedyOf ({ program }: CtlContext, kind: Decision['kind'], path: string
   const remedies: Record<Decision['kind'], string> = {
     behind: `Publish without new keys, and then run: ${update}`,
     duplicates: `If they are different files, move them into a subfolder. Otherwise, first run: ${update}`,
-    excluded: 'To leave them out, add --exclude with their new paths',
+    excluded: 'To leave them out, publish with --exclude and their new paths',
     'ignore-file': 'Correct the file',
     leftovers: '',
     mount: 'Mount them',
@@ -44,7 +44,7 @@ function remedyOf ({ program }: CtlContext, kind: Decision['kind'], path: string
     replace: "To keep other people's changes, add --merge",
     shrink: '',
     unseen: `To share all of the name, first run: ${program} name set ${quoted(name)} --share`,
-    withdrawn: 'To leave them out, delete them or add --exclude'
+    withdrawn: `To leave the name as it is, move them out of this folder, and run "${update}"`
   }
   return remedies[kind]
 }

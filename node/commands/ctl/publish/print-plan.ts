@@ -18,12 +18,18 @@ import { printPaths } from './print-changes.ts'
 export function printSettings (
   context: CtlContext,
   { store, record, origin, content }: OpenFolder,
-  { merge, exclude, ignoreFile, dryRun }: FolderOptions,
+  { merge, exclude, ignoreFile, allowPlaintext, dryRun }: FolderOptions,
   isQuiet: boolean
 ): void {
   if (origin === 'foreign') {
     const keys = record.recipients?.length ? `, encrypted to ${record.recipients.join(', ')}` : ''
-    note(context, `${content.path} has a record from elsewhere, for the name ${record.name}${keys}.`)
+    note(
+      context,
+      `${content.path} has a record from elsewhere, for the name ${record.name}${keys}. It removes no file unless you confirm that.`
+    )
+  }
+  if (record.plaintext.length > 0 && allowPlaintext === undefined && !isQuiet) {
+    note(context, 'This folder publishes with --allow-plaintext.')
   }
   if (store.record.merges === true && merge === undefined && !isQuiet) {
     note(context, 'This folder publishes with --merge.')
