@@ -82,7 +82,10 @@ it('publishes and reads on the command line', async () => {
   const run = async (...args: string[]) => await runInProcess(runClient, ['-c', folder, ...args], { env })
   const succeed = async (...args: string[]): Promise<string> => {
     const { stdout, ...rest } = await run(...args)
-    expect(rest).toEqual({ code: 0, stderr: expect.stringMatching(/^(\d+ added, .*\n)?$/) as string })
+    expect(rest).toEqual({
+      code: 0,
+      stderr: expect.stringMatching(/^(Re(moved|placed): .*\n)*(\d+ added, .*\n)?$/) as string
+    })
     return stdout
   }
   const [site, saved, name, file] = [await temporaryFolder(), await temporaryFolder(), 'users/ana/site', 'a b/1%?.txt']

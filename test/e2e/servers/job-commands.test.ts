@@ -146,10 +146,10 @@ test('replacing a job does not share the files that it has excluded, and shows b
 })
 
 test('a job raises one alert when it starts to leave out an encrypted folder', async () => {
-  await write({ 'papers/letter.txt': 'letter', 'papers/taxes/2026.txt': 'tax' })
+  await write({ 'papers/letter.txt': 'letter', 'papers/diary/2026.txt': 'tax' })
   await succeed('publish', join(home, 'papers'), '--name', 'papers', '--every', '1d')
   const key = (await succeed('keygen', join(home, 'tax-key'))).trim()
-  await succeed('publish', join(home, 'papers/taxes'), '--name', 'taxes', '--encrypt-to', key)
+  await succeed('publish', join(home, 'papers/diary'), '--name', 'diary', '--encrypt-to', key)
   await write({ 'papers/long.txt': 'long'.repeat(100) })
   for (let runs = 0; runs < 2; runs++) await succeed('jobs', 'run', 'papers')
   expect(await pathsIn('papers')).toEqual(['letter.txt', 'long.txt'])
