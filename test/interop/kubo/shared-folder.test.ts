@@ -29,7 +29,7 @@ describe.runIf(has('kubo'))(`a shared folder${needs('kubo')}`, { timeout: 120_00
     await pinswarm('publish', anna, '--name', 'photos')
     await pinswarm('publish', ben, '--name', 'photos', '--merge')
     await pinswarm('get', '--update', 'photos', '-o', ben)
-    expect((await readdir(ben)).sort()).toEqual(['a', 'b'])
+    expect((await readdir(ben)).sort()).toEqual(['.pinswarm', 'a', 'b'])
 
     const [pin = ''] = /photos\.rescued-[\d-]+/.exec(await pinswarm('publish', anna, '--name', 'photos')) ?? []
     await pinswarm('name', 'rm', '--yes', 'photos')
