@@ -1,5 +1,5 @@
 /** Applies what folders remember to `add` and `name put`, which keep no base of their own. */
-import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
 import type { Exclusion } from '../../../src/features/folders/record.ts'
@@ -32,6 +32,8 @@ export interface ScopeOptions {
   readonly allowPlaintext: boolean | undefined
 }
 
+type Matcher = ReturnType<typeof matcherOf>
+
 async function exclusionsOf ({ record }: RecordStore, path: string): Promise<readonly Exclusion[]> {
   const given = await Exclusions.read({ exclude: [], ignoreFile: [] })
   const { exclusions, problems: [problem] } = await currentExclusions(record, path, { given, unexclude: [] })
@@ -43,7 +45,8 @@ export class SourceScopes {
   readonly #context: ClientContext
   readonly #options: ScopeOptions
   readonly #paths: EncryptedPaths
-  readonly #matchers = new Map<string, Promise<(path: string) => boolean>>()
+  /** The exclusions that apply in each folder, including those of the folders above it. */
+  readonly #matchers = new Map<string, Promise<Matcher>>()
   readonly #opened: Array<readonly [RecordStore, PlaintextScope]> = []
 
   constructor (context: ClientContext, options: ScopeOptions) {
@@ -77,19 +80,17 @@ export class SourceScopes {
     return { exclusions, isExcludedAbove, isEncrypted: scope.leavesOut }
   }
 
-  /** Returns a function that checks if the folders above a source exclude one of its paths from the name. */
-  async #exclusionsAbove (source: string, isFolder: boolean): Promise<(path: string) => boolean> {
-    const [{ name, state }, matchers] = [this.#options, [] as Array<(path: string) => boolean>]
-    for (let folder = source; name !== '' && folder !== dirname(folder);) {
-      const path = folder = dirname(folder)
-      const matches = await this.#matchers.getOrInsertComputed(
-        path,
-        async () => matcherOf(await exclusionsOf(await RecordStore.open(this.#context, { name, path, state }), path))
-      )
-      const prefix = relative(path, source).replaceAll(sep, '/') + (isFolder ? '/' : '')
-      matchers.push((each) => matches(prefix + each))
-    }
-    return (path) => matchers.some((matches) => matches(path))
+  /** Returns a function that checks if a folder above `source` excludes a path, which is relative to `source`. */
+  async #exclusionsAbove (source: string, isFolder: boolean): Promise<Matcher> {
+    const [{ name, state }, path] = [this.#options, dirname(source)]
+    if (name === '' || path === source) return () => false
+    const matches = await this.#matchers.getOrInsertComputed(path, async () => {
+      const own = matcherOf(await exclusionsOf(await RecordStore.open(this.#context, { name, path, state }), path))
+      const above = await this.#exclusionsAbove(path, true)
+      return (each) => own(each) || above(each)
+    })
+    const prefix = basename(source) + (isFolder ? '/' : '')
+    return (each) => matches(prefix + each)
   }
 
   /** Makes the sources remember `--allow-plaintext`. Call it after they have been walked. */
