@@ -6,6 +6,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { RPC } from '@libp2p/gossipsub/message'
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { equals } from 'multiformats/bytes'
 import { expect, onTestFinished, vi } from 'vitest'
 import { nodeTransports } from '../../../node/transport/node-transports.ts'
 import { silentLogger, stopAll } from '../../../src/base/component.ts'
@@ -67,6 +68,8 @@ export class MetricsCluster {
   readonly members: Member[] = []
   readonly #clock = new ManualClock(Date.now())
   readonly #links = new Map<string, readonly [Member, Member]>()
+  /** The IDs of the members with plain gossipsub. */
+  readonly #plain = new Set<string>()
   #elapsed = 0
   #onBarrier = (): void => {}
 
@@ -85,12 +88,18 @@ export class MetricsCluster {
     const monitor = pubsubMonitor({ transport, clock: { now: () => clock.now() - lag, sleep: clock.sleep } })
     const gossip = transport.node.services['pubsub'] as Gossip
     const id = transport.peerId.toString()
+    if (kind === 'plain') this.#plain.add(id)
     const member: Member = { id, transport, gossip, monitor, leaf, frames: [], ignored: new Set() }
     const handle = gossip.handleReceivedRpc.bind(gossip)
     gossip.handleReceivedRpc = async (from, rpc) => {
       if (rpc.subscriptions[0]?.topic === barrier) return this.#onBarrier()
       if (member.ignored.has(from.toString())) return
-      member.frames.push({ from: from.toString(), rpc })
+      // Plain gossipsub returns a message to its author if another neighbor has delivered it first, which is a race.
+      const isEcho = (message: RPC.Message): boolean =>
+        this.#plain.has(from.toString())
+        && equals(message.from ?? new Uint8Array(), transport.peerId.toMultihash().bytes)
+      const messages = rpc.messages.filter((message) => !isEcho(message))
+      member.frames.push({ from: from.toString(), rpc: { ...rpc, messages } })
       await handle(from, rpc)
     }
     onTestFinished(async () => {
