@@ -82,10 +82,7 @@ it('publishes and reads on the command line', async () => {
   const run = async (...args: string[]) => await runInProcess(runClient, ['-c', folder, ...args], { env })
   const succeed = async (...args: string[]): Promise<string> => {
     const { stdout, ...rest } = await run(...args)
-    expect(rest).toEqual({
-      code: 0,
-      stderr: expect.stringMatching(/^(Re(moved|placed): .*\n)*(\d+ added, .*\n)?$/) as string
-    })
+    expect(rest).toEqual({ code: 0, stderr: expect.stringMatching(/^(\d+ added, .*\n)?$/) as string })
     return stdout
   }
   const [site, saved, name, file] = [await temporaryFolder(), await temporaryFolder(), 'users/ana/site', 'a b/1%?.txt']
@@ -94,7 +91,11 @@ it('publishes and reads on the command line', async () => {
   const [, first] = /version (\w+)/.exec(await succeed('publish', site, '--name', name)) ?? []
   expect(await succeed('publish', site, '--name', name)).toContain('unchanged')
   await writeFile(join(site, file), 'two')
-  expect(await succeed('publish', site, '--name', name, '--wait')).toContain('Published')
+  expect(await run('publish', site, '--name', name, '--wait')).toEqual({
+    code: 0,
+    stdout: expect.stringContaining('Published') as string,
+    stderr: `Replaced: ${file}\n0 added, 1 changed, 0 removed.\n`
+  })
   await succeed('publish', join(site, file), '--name', `${name}2`)
   expect(await succeed('cat', `${name}@${first}/${file}`, `${name}/${file}`, `${name}2`)).toBe('onetwotwo')
   await succeed('get', name, '-o', join(saved, 'site'))

@@ -32,9 +32,9 @@ export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...
   const exitCode = await launch({
     ...run,
     onOutput,
-    onMessage: (line) => {
-      seen.isStored ||= line === 'stored'
-      if (line.startsWith('notice ')) onNotice(line.replace('notice ', '').slice(0, maxReason))
+    onMessage: (message) => {
+      seen.isStored ||= message === 'stored'
+      if (typeof message === 'object') onNotice(message.notice.slice(0, maxReason))
       onProgress()
     }
   }).catch((error: unknown) => {

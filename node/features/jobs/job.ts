@@ -22,13 +22,14 @@ export const runVariable = 'PINSWARM_JOB'
 export const intervalVariable = 'PINSWARM_JOB_INTERVAL'
 
 /**
- * `progress` means that the work has advanced. `stored` makes a publish a success, whatever its exit code. The text after
- * `notice ` is raised as an alert that has no end.
+ * `progress` means that the work has advanced. `stored` makes a publish a success, whatever its exit code. A `notice` is raised
+ * as an alert that has no end.
  */
-export type JobMessage = 'progress' | 'stored' | `notice ${string}`
+export type JobMessage = 'progress' | 'stored' | { readonly notice: string }
 
 export const isJobMessage = (value: unknown): value is JobMessage =>
-  typeof value === 'string' && /^(?:progress$|stored$|notice )/.test(value)
+  value === 'progress' || value === 'stored'
+  || (typeof value === 'object' && value !== null && 'notice' in value && typeof value.notice === 'string')
 
 /** The time in ms that a run gets to clean up after it is asked to stop. Its process is then killed. */
 export const stopGrace = 20_000

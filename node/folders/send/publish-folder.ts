@@ -91,11 +91,11 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
   const [{ job }, { name, state, isReadable, store, record, encryption, leftOut, content }] = [context, folder]
   const unreported = leftOut.filter((path) => !record.reported.includes(path))
   if (isUnattended(job) && unreported.length > 0) {
-    job?.report(
-      `notice The job for ${name} now leaves out these encrypted entries of ${content.path}: ${
+    job?.report({
+      notice: `The job for ${name} now leaves out these encrypted entries of ${content.path}: ${
         shortList(unreported)
       }. To store them as plaintext too, publish once by hand with --allow-plaintext`
-    )
+    })
   }
   // Keys that the name may refuse do not replace known ones.
   const takesKeys = state === undefined ? !record.recipients?.length : encryption?.isChange === false

@@ -5,6 +5,7 @@ import { basename, dirname, join, relative } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { expect, onTestFinished, vi } from 'vitest'
 import { runClient } from '../../../node/commands/client.ts'
+import type { JobMessage } from '../../../node/features/jobs/job.ts'
 import { sha256, withChecksum, withoutChecksum } from '../../../node/folders/record/places.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { openApiOf } from '../../../src/api/openapi-document.ts'
@@ -154,7 +155,7 @@ export class Family {
   readonly script: Script
   readonly hosts: string[] = []
   readonly ports: number[] = []
-  #jobMessages: readonly string[] | undefined
+  #jobMessages: readonly JobMessage[] | undefined
 
   static async start (servers = 2): Promise<Family> {
     const family = new Family(servers)
@@ -176,7 +177,7 @@ export class Family {
   }
 
   /** Returns the messages that jobs have sent to their server. */
-  listenToJobs (): readonly string[] {
+  listenToJobs (): readonly JobMessage[] {
     return this.#jobMessages ??= interceptMessages()
   }
 

@@ -9,7 +9,7 @@ import { onTestFinished, vi } from 'vitest'
 import { runClient } from '../../../../node/commands/client.ts'
 import { environmentOf } from '../../../../node/features/jobs/child.ts'
 import { JobFiles } from '../../../../node/features/jobs/job-files.ts'
-import type { Launch } from '../../../../node/features/jobs/job.ts'
+import { isJobMessage, type Launch } from '../../../../node/features/jobs/job.ts'
 import { JobRunner } from '../../../../node/features/jobs/runner.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { createApi } from '../../../../src/api/api.ts'
@@ -44,7 +44,7 @@ export interface AlertEvent {
 const launcher = (folder: string): Launch => async (run) => {
   const send = process.send?.bind(process) as ((...args: unknown[]) => boolean) | undefined
   process.send = (message: unknown, ...rest: unknown[]) => {
-    if (message !== 'progress' && message !== 'stored') return send?.(message, ...rest) ?? true
+    if (!isJobMessage(message)) return send?.(message, ...rest) ?? true
     run.onMessage(message)
     return true
   }
