@@ -77,11 +77,26 @@ describe('an encrypted folder', () => {
     await anna.succeed('publish', at('taxes'), '--name', 'taxes', '--encrypt-to', (await generateKey()).recipient)
     await anna.succeed(...year)
     for (let runs = 0; runs < 2; runs++) expect(await anna.runJob()).toMatchObject({ code: 0 })
-    expect(family.listenToJobs().filter((message) => message.startsWith('notice'))).toEqual([
-      expect.stringContaining(': taxes.')
+    expect(family.listenToJobs().filter((message) => typeof message === 'object')).toEqual([
+      { notice: expect.stringContaining(': taxes.') as string }
     ])
     expect(Object.keys(await family.files())).toEqual(['large'])
   })
+})
+
+it('names what a command for a name removes, replaces or makes public', async () => {
+  const { family, anna } = await alone({ a: 'one', 'sub/b': 'b'.repeat(100), c: 'c' })
+  await anna.publish()
+  const first = (await family.state()).current
+  expect(await anna.put('a', 'two')).toContain('Replaced: a\n')
+  expect(await anna.succeed('name', 'rm', 'photos', '--path', 'c', '--share'))
+    .toContain('Removed: c\nMade public: a, sub\n')
+  expect(await anna.succeed('name', 'rollback', 'photos', first.cid, '--share'))
+    .toContain('Replaced: a\nMade public: a, c\n')
+  expect(await anna.succeed('publish', first.content, '--name', 'other', '--share'))
+    .toContain('Made public: a, c, sub/b\n')
+  await anna.succeed('publish', first.content, '--name', 'third')
+  expect(await anna.succeed('name', 'set', 'third', '--share')).toContain('Made public: a, c, sub\n')
 })
 
 describe('an exclusion', () => {

@@ -15,6 +15,7 @@ import { printUndo, printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
 import { findGivenName, requireName } from '../lookup/requests.ts'
 import { meaningsOf, pathRemovalAdvice } from '../lookup/resolve.ts'
+import { effectsOf } from '../publish/before.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from '../publish/flags.ts'
 import { orShortVersion, reportVersion } from '../publish/outcome.ts'
 import { destinationOf, editName, innerPath } from './path-edit.ts'
@@ -36,7 +37,7 @@ async function republish (
   const source = { kind: 'path', path: `/ipfs/${cid}/content` } as const
   const result = await sendVersion(context, state.name, () => source, options)
     .catch(orShortVersion(context, state.name))
-  await reportVersion(context, result, state)
+  await reportVersion(context, { ...result, effects: await effectsOf(context, state, result.version) }, state)
 }
 
 export const rollback = command({

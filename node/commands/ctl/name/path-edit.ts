@@ -1,22 +1,21 @@
 /** Publishes a change to some paths of a name, for `name put`, `name mv` and `name rm --path`. */
 import type { UploadEntries } from '../../../../src/api/client/requests/upload.ts'
-import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
-import { printable } from '../../../../src/base/encoding/printable.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
-import { storedFiles } from '../../../../src/content/versions/changes.ts'
 import { commitChange } from '../../../../src/content/versions/commit.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { withoutConflicts } from '../../../client/merge-heads.ts'
+import { note } from '../../../client/notes.ts'
 import { sendVersion } from '../../../client/send-version.ts'
 import { StoredPaths } from '../../../client/stored-paths.ts'
-import { changesOfVersions, rootOf } from '../../../client/versions.ts'
+import { rootOf } from '../../../client/versions.ts'
 import type { Totals } from '../../../folders/disk/files.ts'
 import { brokenLinkNotes, isSite, storedSiteNotes } from '../../../folders/send/site-checks.ts'
 import { type CommandContext, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { requireName } from '../lookup/requests.ts'
+import { effectsOf } from '../publish/before.ts'
 import { publishOptionsOf, type versionFlags } from '../publish/flags.ts'
 import { orShortVersion, type Outcome, reportVersion } from '../publish/outcome.ts'
 
@@ -73,23 +72,19 @@ async function report (
   before: NameState | undefined
 ): Promise<void> {
   const { version } = outcome
-  const inspect = async (): Promise<Outcome['changes']> => {
+  try {
     await check?.(version)
     if (isSite(version.name)) {
       const [stored, broken] = [new StoredPaths(context, version), [] as string[]]
       for (const path of links) if (!await stored.isServed(path)) broken.push(path)
       printNotes(context, [...await storedSiteNotes(rootOf(context, version)), ...brokenLinkNotes(broken)])
     }
-    if (summary === undefined) return await toArray(changesOfVersions(context, before?.current, version))
-    if (context.out.encoding === 'text') context.err(`${printable(summary)}\n`)
-    return undefined
+  } catch (error) {
+    note(context, `The new version could not be read: ${errorText(error)}`)
   }
-  const changes = await inspect().catch((error: unknown) => {
-    context.err(`The new version could not be read: ${printable(errorText(error))}\n`)
-    return undefined
-  })
-  const newlyPublic = version.shared && before?.current.shared !== false ? storedFiles(changes ?? []) : []
-  await reportVersion(context, { ...outcome, ...uploaded && { uploaded }, changes, effects: { newlyPublic } }, before)
+  if (summary !== undefined && context.out.encoding === 'text') note(context, summary)
+  const effects = await effectsOf(context, before, version, summary === undefined)
+  await reportVersion(context, { ...outcome, ...uploaded && { uploaded }, changes: effects.changes, effects }, before)
 }
 
 /**

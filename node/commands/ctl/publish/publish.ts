@@ -23,7 +23,7 @@ import { command, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { parseTarget } from '../ids.ts'
 import { asStored, isName } from '../lookup/resolve.ts'
-import { readBefore, storedChanges } from './before.ts'
+import { effectsOf, readBefore } from './before.ts'
 import { type PublishContext, publishFlags, publishOptionsOf } from './flags.ts'
 import { reportingStored, requireSource } from './job-guards.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
@@ -103,9 +103,10 @@ async function publishPath (context: PublishContext, name: string, given: string
   const sending = sendVersion(context, name, () => ({ kind: 'path', path }), options)
   const result = await reportingStored(context, { name, before: before.state }, sending)
     .catch(orShortVersion(context, name))
-  const changes = before.isReadable ? await storedChanges(context, before.state, result.version) : undefined
+  const effects = before.isReadable ? await effectsOf(context, before.state, result.version) : {}
+  const { changes } = effects
   if (isSite(name) && changes !== undefined) printNotes(context, await storedSiteNotes(rootOf(context, result.version)))
-  await reportVersion(context, { ...result, changes, effects: { changes } }, before.state)
+  await reportVersion(context, { ...result, changes, effects }, before.state)
 }
 
 export const publish = command({
