@@ -2,6 +2,7 @@
  * Lets commands work with an upload token. Such a token can read its own published names, but cannot read the pinset or
  * read content by CID.
  */
+import { usersPrefix } from '../../src/content/versions/syntax.ts'
 import { accountClient } from '../../src/api/client/account.ts'
 import { escapedPath, type JsonClient } from '../../src/api/client/json-client.ts'
 import { nameCalls } from '../../src/api/client/names.ts'
@@ -19,7 +20,7 @@ export async function usesUploadToken (
   { client, signal, backup }: Pick<ClientContext, 'client' | 'signal' | 'backup'>,
   name: string
 ): Promise<boolean> {
-  if (backup !== undefined || !name.startsWith('users/')) return false
+  if (backup !== undefined || !name.startsWith(usersPrefix)) return false
   return await lacksRead.getOrInsertComputed(client, () => client.version({ signal }).then(() => false, isForbidden))
 }
 

@@ -1,4 +1,5 @@
 /** Wraps `Names` so that a scoped token can publish, remove and unshare names only as its permissions allow. */
+import { writerKey } from '../../model/pin/versions.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { HeadsChangedError, type Names } from '../../content/versions/names.ts'
 import { parseName, sitePrefix } from '../../content/versions/syntax.ts'
@@ -41,7 +42,7 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
       try {
         return await names.publish(name, source, {
           ...options,
-          metadata: { [ownerKey]: owner },
+          metadata: { [ownerKey]: owner, [writerKey]: owner },
           onLowerRetention: () => requireScope('unpin', 'lowering keep or keep-for')
         })
       } catch (error) {

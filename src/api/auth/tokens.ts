@@ -1,6 +1,7 @@
 /**
  * Scoped API tokens and their file format. Only hashes are stored, so reading the file does not reveal usable tokens.
  */
+import { usersPrefix } from '../../content/versions/syntax.ts'
 import { base64url } from 'multiformats/bases/base64'
 import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../base/encoding/go/json.ts'
@@ -55,7 +56,7 @@ export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
 export const uploadQuota = (grant: Grant) => ({ prefix: uploadPrefix(grant), maxBytes: grant.maxBytes ?? 0 })
 
 /** Returns the prefix of all names that an upload token can use. */
-export const uploadPrefix = ({ owner }: Grant): string => `users/${owner}/`
+export const uploadPrefix = ({ owner }: Grant): string => `${usersPrefix}${owner}/`
 
 /** Returns the reason why no token can have these permissions, or undefined if they are valid. */
 export function grantProblem (grant: Grant): string | undefined {

@@ -2,10 +2,11 @@
  * Wraps `Names` for an upload token. Such a token can use only its owner's names, and can publish only content that it
  * uploads or that the name already has, with the default settings.
  */
+import { writerKey } from '../../model/pin/versions.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
-import type { Names, NameSource, PublishOptions } from '../../content/versions/names.ts'
+import { type Names, type NameSource, type PublishOptions, type NameVersion, type NameHeads, HeadsChangedError } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
 import { badRequest, forbidden } from '../errors.ts'
 import { requireSharing } from './sharing.ts'
@@ -57,6 +58,15 @@ function requireDefaults (
   }
 }
 
+/** The label of a version would reveal the names of the operator's machines and tokens. */
+const withoutWriter = <Version extends NameVersion>(version: Version): Version => ({ ...version, writer: undefined })
+
+const withoutWriters = <Heads extends NameHeads>(heads: Heads): Heads => ({
+  ...heads,
+  current: withoutWriter(heads.current),
+  conflicts: heads.conflicts.map(withoutWriter)
+})
+
 /**
  * Wraps `names` for an upload token. Each method and option is listed explicitly instead of being spread, so that a new
  * one is not allowed by accident.
@@ -70,12 +80,16 @@ export function uploadNames (names: Names, grant: Grant): Names {
   }
   return {
     async *list ({ prefix: wanted = '', signal } = {}) {
-      if (prefix.startsWith(wanted)) yield* names.list({ prefix, signal })
-      else if (wanted.startsWith(prefix)) yield* names.list({ prefix: wanted, signal })
+      const longer = prefix.startsWith(wanted) ? prefix : wanted
+      if (!longer.startsWith(prefix)) return
+      for await (const summary of names.list({ prefix: longer, signal })) yield withoutWriters(summary)
     },
-    get: async (name, options) => await names.get(own(name), options),
-    remove: async (name, options) => await names.remove(own(name), options),
-    unshare: async (name, options) => await names.unshare(own(name), options),
+    get: async (name, options) => {
+      const state = await names.get(own(name), options)
+      return state && { ...withoutWriters(state), versions: state.versions.map(withoutWriter) }
+    },
+    remove: async (name, options) => (await names.remove(own(name), options)).map(withoutWriter),
+    unshare: async (name, options) => (await names.unshare(own(name), options)).map(withoutWriter),
     publish: async (given, source, options = {}) => {
       const name = own(given)
       const { signal, share, replaces, request, attempt, refuseShrink, size, preserveMode, preserveMtime } = options
@@ -86,7 +100,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
       }
       if (share === true) requireSharing(grant, 'uploaded')
       requireDefaults(options)
-      return await names.publish(
+      const result = await names.publish(
         name,
         bounded(source),
         {
@@ -107,15 +121,17 @@ export function uploadNames (names: Names, grant: Grant): Names {
           keep: 1,
           // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an
           // ordinary token with the same owner. The two cannot collide, because a token's owner never contains a slash.
-          metadata: { [ownerKey]: prefix.slice(0, -1) },
+          metadata: { [ownerKey]: prefix.slice(0, -1), [writerKey]: grant.owner },
           onPath: pathLimit('a folder'),
           quota: uploadQuota(grant)
         }
       ).catch((cause: unknown) => {
+        if (cause instanceof HeadsChangedError) throw new HeadsChangedError(cause.heads.map(withoutWriter))
         if (share !== true || errorCodeOf(cause) !== 'edit_refused') throw cause
         // The cause can describe the server's contact with the others.
         throw editRefused('this edit of a shared name cannot be made now. Check its paths, or upload the whole folder')
       })
+      return { ...result, version: withoutWriter(result.version) }
     }
   }
 }

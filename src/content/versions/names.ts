@@ -64,6 +64,8 @@ export interface VersionRecord extends NameSettings {
   readonly ancestry?: Ancestry | undefined
   /** True if the last folder that was published to the name was merged into it. */
   readonly merges?: boolean | undefined
+  /** The `number` of the last version that replaced the content with stored content, as a rollback does. */
+  readonly rolledBack?: number | undefined
   /** The ID of the request that created the version. */
   readonly request: string
 }
@@ -73,6 +75,11 @@ export interface NameVersion extends VersionRecord {
   readonly cid: string
   /** True if the version's pin is marked as shared. Its content is public only while it is the current version. */
   readonly shared: boolean
+  /**
+   * The name of the machine, or the owner of the token, that wrote the version. It is a label, and proves nothing. It is
+   * absent for an upload token, and in versions that a server up to 0.7.0 has written.
+   */
+  readonly writer?: string | undefined
 }
 
 export interface UnsharedVersion extends NameVersion {

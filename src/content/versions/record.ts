@@ -1,4 +1,5 @@
 /** The stored form of a version: a pin whose root links to the content and to the record that describes it. */
+import { writerKey } from '../../model/pin/versions.ts'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { CID } from 'multiformats/cid'
@@ -21,6 +22,7 @@ const maxRecordLength = 65_536
  * represent.
  */
 const maxNumber = 8.64e15
+const maxWriterLength = 80
 const sha256Code = 0x12
 const unixFsDirectory = Uint8Array.of(0x08, 1)
 
@@ -45,10 +47,10 @@ const attributeSettingsIn = (
 export const encodeRecord = (
   { name, content, size, author, number, time, seen, request, keep, keepFor, hidden, ...optional }: VersionRecord
 ): string => {
-  const { ancestry, merges, recipientsHash } = optional
+  const { ancestry, merges, rolledBack, recipientsHash } = optional
   const format = recipientsHash === undefined ? plainFormat : encryptedFormat
   const fields = { format, name, content, size, author, number, time, seen, request, keep, keepFor, hidden }
-  return JSON.stringify({ ...fields, ...attributeSettingsIn(optional), recipientsHash, ancestry, merges })
+  return JSON.stringify({ ...fields, ...attributeSettingsIn(optional), recipientsHash, ancestry, merges, rolledBack })
 }
 
 const blockOf = (codec: number, bytes: Uint8Array): Block => ({
@@ -80,12 +82,13 @@ const isNumbers = (value: unknown): value is Ancestry['ancestors'] =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => isCount(each))
 
 /** Returns the fields that releases up to 0.7.0 ignore. An invalid one counts as absent, as in `attributeSettingsIn`. */
-function ancestryIn (fields: Readonly<Record<string, unknown>>): Pick<VersionRecord, 'ancestry' | 'merges'> {
+function ancestryIn (fields: Readonly<Record<string, unknown>>): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack'> {
   const { line, ancestors, discarded, since }: Readonly<Record<string, unknown>> = { ...fields['ancestry'] as object }
   const isValid = isText(line) && isNumbers(ancestors) && isNumbers(discarded) && isCount(since)
   return {
     ...isValid && { ancestry: { line, ancestors: { ...ancestors }, discarded: { ...discarded }, since } },
-    ...fields['merges'] === true && { merges: true }
+    ...fields['merges'] === true && { merges: true },
+    ...isCount(fields['rolledBack']) && { rolledBack: fields['rolledBack'] }
   }
 }
 
@@ -133,8 +136,8 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
     known = { text, record }
     if (text.length <= maxCachedLength) validated.set(cid, known)
   }
-  const { record } = known
-  return { cid, ...record, seen: { ...record.seen }, hidden: [...record.hidden], shared: isShared(pin) }
+  const [{ record }, writer] = [known, pin.metadata?.[writerKey]?.slice(0, maxWriterLength)]
+  return { cid, ...record, seen: { ...record.seen }, hidden: [...record.hidden], shared: isShared(pin), ...writer && { writer } }
 }
 
 /** Returns the fields of a record that depend on its format, or undefined if they or the format are invalid. */

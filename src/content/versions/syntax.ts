@@ -1,10 +1,12 @@
 /** Validates and normalizes names, and defines how their pins are labeled. */
 import { InvalidValueError } from '../../base/errors.ts'
 
-export { recordKey, versionPrefix } from '../../model/pin/versions.ts'
+export { recordKey, versionPrefix, writerKey } from '../../model/pin/versions.ts'
 
 /** The name of a website is this prefix, followed by its host. */
 export const sitePrefix = 'site:'
+/** The names of upload tokens start with this prefix, followed by their owner. */
+export const usersPrefix = 'users/'
 
 export const isValidName = (name: string): boolean =>
   !/^\.{0,2}$|[\p{Cc}\p{Cs}]/u.test(name) && name === name.normalize() && new TextEncoder().encode(name).length <= 255

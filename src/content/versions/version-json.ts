@@ -29,6 +29,7 @@ const fields = {
     since: int64.about('the lowest number for which both lists are complete')
   })),
   merges: optional(boolean).about('true if the last folder that was published to the name was merged into it'),
+  rolledBack: optional(int64).about('the number of the last version that replaced the content with stored content'),
   request: text,
   keep: integer,
   keepFor: int64.about('in ms'),
@@ -36,7 +37,8 @@ const fields = {
   storesMode: optional(boolean).about('true if uploads to the name should store modes'),
   storesMtime: optional(boolean).about('true if uploads to the name should store modification times'),
   recipientsHash: optional(text).about('present if the files are encrypted: the hash of the sorted public keys'),
-  shared: boolean
+  shared: boolean,
+  writer: optional(text).about('a label for the machine or token that wrote the version. An upload token does not get it')
 }
 
 export const versionJson: Codec<NameVersion> = struct(fields).about({ title: 'NameVersion' })

@@ -1,4 +1,5 @@
 /** One publish request: sends the content to its holders, and then writes the version. */
+import { writerKey } from '../../model/pin/versions.ts'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { LruMap } from '../../base/collections/bounded-map.ts'
@@ -231,7 +232,7 @@ export class Publication {
     wanted: NameSettings & Pick<NameVersion, 'content' | 'size' | 'shared'>,
     state: NameState | undefined
   ): Promise<PublishResult> {
-    const { self, store, clock } = this.#components
+    const { self, store, clock, options } = this.#components
     const { name, request, merges, written, allowFewerCopies, signal } = this.#request
     // If this peer's clock is wrong, correct the time to match the other peers. The version number is based on this
     // time, and `keepFor` is measured from that number.
@@ -239,8 +240,10 @@ export class Publication {
     const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
     const own = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
     const parents = state === undefined ? [] : this.#parentsIn(state, wanted.content)
+    const isRollback = this.#isPath && state !== undefined && state.current.content !== wanted.content
     const record = {
       ...own,
+      rolledBack: isRollback ? own.number : Math.max(0, ...headsOf(state).map((head) => head.rolledBack ?? 0)) || undefined,
       ancestry: ancestryOf(own, { replaced: state?.versions ?? [], parents, last: written.get(name) }),
       merges: (merges ?? state?.current.merges) || undefined
     }
@@ -249,6 +252,7 @@ export class Publication {
     const blocks = versionBlocks(text, record)
     const { cid } = blocks.root
     const metadata = {
+      [writerKey]: options.peername,
       ...this.#request.metadata,
       [recordKey]: text,
       ...wanted.shared && { [shareKey]: cid.toString() }

@@ -1,4 +1,6 @@
 /** The RPC methods through which browser tabs change names. */
+import { machineName } from '../../cluster/members/machine-name.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import type { EditorContext } from '../../cluster/components.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
 import { headsOf } from '../../content/versions/history.ts'
@@ -19,10 +21,11 @@ export const nameHandlers = (components: EditorContext, names: Names): RpcHandle
     await catchUp(components, 'publish', { signal })
     return encoded(headsOf(await names.get(name, { signal })))
   },
-  'Names.Publish': async function* (parts, { signal }) {
+  'Names.Publish': async function* (parts, { caller, signal }) {
     const { name, source, options } = await readPublish(parts)
     try {
-      const { version, changed, missingCopies } = await names.publish(name, source, { ...options, signal })
+      const metadata = { [writerKey]: machineName(caller, components.monitor.latestPing(caller)?.peerName) }
+      const { version, changed, missingCopies } = await names.publish(name, source, { ...options, metadata, signal })
       const published = JSON.stringify(publishedVersionJson.encode({ ...version, missingCopies }))
       yield { outcome: changed ? 'published' : 'unchanged', versions: [published] }
     } catch (error) {

@@ -7,6 +7,11 @@
 export const versionPrefix = 'pinswarm/names/'
 /** The key of the pin metadata entry that holds a copy of the version's record. */
 export const recordKey = 'pinswarm.record'
+/**
+ * The key of the entry that names the machine or token that wrote a version. It is not in the record, because a guessed
+ * name could be checked against the CID of the version, which outsiders may know.
+ */
+export const writerKey = 'pinswarm.writer'
 
 /**
  * Returns true if the pin stores a version of a published name. The test uses only the pin's `name` field, and ignores

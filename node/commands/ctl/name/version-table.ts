@@ -1,4 +1,4 @@
-/** Prints the lists of `name log`, with the machine that published each version. */
+/** Prints the lists of `name log`, with the machine or token that published each version. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { versionJson } from '../../../../src/api/definitions/names.ts'
 import { peersApi } from '../../../../src/api/definitions/peers.ts'
@@ -52,10 +52,10 @@ export async function printLog (
     versionId(version, all),
     formatDate(version.time ?? version.number, 'seconds'),
     size,
-    ...showsMachine ? [machineName(version.author, names?.get(version.author))] : [],
+    ...showsMachine ? [version.writer ?? machineName(version.author, names?.get(version.author))] : [],
     noteOf(version, note)
   ])
-  const header = ['VERSION', 'PUBLISHED', 'SIZE', ...showsMachine ? ['MACHINE'] : [], noteHeading]
+  const header = ['VERSION', 'PUBLISHED', 'SIZE', ...showsMachine ? ['BY'] : [], noteHeading]
   // The IDs are short, so a line of their own would not make a long row fit.
   await out.text([...table(header, cells, Infinity)].join(''))
 }

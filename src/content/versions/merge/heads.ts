@@ -1,4 +1,5 @@
 /** Merges the heads of a name. The result depends only on the name's versions, so all machines get the same one. */
+import { usersPrefix } from '../syntax.ts'
 import { headsOf, replaces, stateOf } from '../history.ts'
 import type { NameState, NameVersion } from '../names.ts'
 import { type Entries, haveSameStoredBytes } from './nodes.ts'
@@ -6,6 +7,10 @@ import { type Copy, type Merged, mergeFolders } from './three-way.ts'
 
 /** The number of characters at the end of a server's ID that name it as the author of a copy. */
 const authorLength = 6
+
+/** Returns the author in the name of a copy. An upload token reads the files of its names, and must not learn the writer. */
+const authorOf = ({ name, writer, author }: NameVersion): string =>
+  (name.startsWith(usersPrefix) ? undefined : writer) ?? author.slice(-authorLength)
 
 /**
  * Returns the newest versions that both `other` and one of `ones` replace. Returns none if a still newer one has been
@@ -49,7 +54,7 @@ export async function mergedHeads (
       const merged = await mergeFolders(
         { base: await baseOf(done, other), ours: entries, theirs: await open(other) },
         {
-          label: { author: other.author.slice(-authorLength), time: other.time ?? other.number },
+          label: { author: authorOf(other), time: other.time ?? other.number },
           haveSameBytes: haveSameStoredBytes
         }
       )
