@@ -18,6 +18,10 @@ export type {
   InvitationSummary,
   NewInvitation
 } from '../src/api/client/invitations.ts'
+export { publishFolder, type PublishFolderOptions } from './folders/library/publish.ts'
+export { syncFolder, type SyncFolderOptions, type SyncFolderResult } from './folders/library/sync.ts'
+export { updateFolder, type UpdateFolderOptions } from './folders/library/update.ts'
+export * from './folders/library/types.ts'
 export { FolderLockedError } from './folder/lock.ts'
 export { createLogger } from './observations/logger.ts'
 export type { LoggerOptions, NodeLogger } from './observations/logger.ts'

@@ -2,6 +2,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { AddInput } from '../src/api/client/add-input.ts'
 import type { InvitationClient } from '../src/api/client/invitations.ts'
+import type { JsonClient } from '../src/api/client/json-client.ts'
 import type { PeerAddOptions, PeerApi } from '../src/api/peer/peer-api.ts'
 import type { AbortOptions, ComponentLogger } from '../src/base/component.ts'
 import type { Allocator } from '../src/cluster/allocator/allocator.ts'
@@ -69,6 +70,8 @@ export interface NodePeer extends PeerApi<ClusterEvents> {
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
   /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
   readonly cluster: Cluster
+  /** Calls the REST API in this process. @internal */
+  readonly json: JsonClient
   /** Creates, lists and cancels invitations. This works without the REST API. */
   readonly invitations: InvitationClient
   /** Returns the addresses at which other peers reach this one, each ending in /p2p/<peer ID>. */

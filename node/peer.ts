@@ -143,7 +143,8 @@ class ServerPeer implements NodePeer {
     isStopped: () => this.#lifecycle.isStopped,
     isSyncing: async (options) => await isSyncing(this.#client, options)
   })
-  readonly invitations = invitationClient(this.#client.json)
+  readonly json = this.#client.json
+  readonly invitations = invitationClient(this.json)
 
   constructor ({ config, ...parts }: Components) {
     this.#config = config

@@ -1,6 +1,7 @@
 /** A server from one start to the next stop. */
 import type { Helia } from '@helia/interface'
 import { type Api, createLocalApi } from '../src/api/api.ts'
+import { backupRoutes } from '../src/api/routes/backup.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { nameRoutes } from '../src/api/routes/names.ts'
 import { TaskGroup } from '../src/base/async/task-group.ts'
@@ -38,6 +39,7 @@ export class ServerRun implements Startable {
     return this.#api ??= createLocalApi(peer, {
       routes: [
         ...nameRoutes,
+        ...backupRoutes,
         ...localRoutes,
         ...replication === undefined ? [] : inventoryRoutes(replication.inventory)
       ]

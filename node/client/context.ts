@@ -4,6 +4,8 @@ import type { Environment } from '../../src/config/config.ts'
 import type { OpenBackup } from './content-source.ts'
 import type { JobRun } from './job-run.ts'
 
+export type Phase = 'reading' | 'sending' | 'receiving'
+
 export interface Progress {
   readonly update: (bytes: number) => void
   /** Erases the bar, so that other output can be printed. */
@@ -17,7 +19,7 @@ export interface ClientContext {
   /** Receives warnings and notes, as whole lines. A command writes them to stderr. */
   readonly err: (text: string) => void
   /** Creates a progress bar for this number of bytes. Returns undefined if none is shown. */
-  readonly progress?: ((total: number | undefined) => Progress | undefined) | undefined
+  readonly progress?: ((total: number | undefined, phase: Phase) => Progress | undefined) | undefined
   /** The program name, for use in suggested commands. */
   readonly program: string
   readonly environment: Environment

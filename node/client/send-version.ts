@@ -81,7 +81,7 @@ async function sendRequest (
   options: PublishCallOptions
 ): Promise<PublishResult> {
   for (let attempt = 1;; attempt++) {
-    const bar = progress?.(options.size)
+    const bar = progress?.(options.size, 'sending')
     try {
       return await nameCalls(client).publish(name, openSource(), { ...options, signal, onUpload: bar?.update })
         .finally(bar?.clear)

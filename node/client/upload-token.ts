@@ -2,12 +2,12 @@
  * Lets commands work with an upload token. Such a token can read its own published names, but cannot read the pinset or
  * read content by CID.
  */
-import { usersPrefix } from '../../src/content/versions/syntax.ts'
 import { accountClient } from '../../src/api/client/account.ts'
 import { escapedPath, type JsonClient } from '../../src/api/client/json-client.ts'
 import { nameCalls } from '../../src/api/client/names.ts'
 import { hasStatus } from '../../src/api/errors.ts'
 import { statusLineType } from '../../src/api/http/stream.ts'
+import { usersPrefix } from '../../src/content/versions/syntax.ts'
 import type { ClientContext } from './context.ts'
 import { type NamedPin, type PinSource, storedPath, versionPin } from './named-pins.ts'
 

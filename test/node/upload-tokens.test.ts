@@ -161,3 +161,36 @@ it("limits private links to the owner's names, and limits their number", async (
   const { version } = await ben.names.publish('users/ben/b', 'public')
   await expect(ben.links.create({ cid: version.cid })).rejects.toThrow(/this content is public$/)
 })
+
+it('syncs with an upload token, which never learns who has written a version', async () => {
+  const { folder, admin, as } = await start()
+  const [{ token }, name, home] = [await admin.tokens.create(grant), 'users/ana/team', await temporaryFolder()]
+  const editor = as((await admin.tokens.create({ owner: 'editor', scopes: ['read', 'pin'] })).token)
+  const sync = async (path: string) => {
+    const env = { CLUSTER_CREDENTIALS: token, HOME: home }
+    const result = await runInProcess(runClient, ['-c', folder, '--enc=json', 'sync', join(home, path), '-n', name], {
+      env
+    })
+    expect(result.code, result.stderr).toBe(0)
+    return result
+  }
+  await mkdir(join(home, 'one/sub'), { recursive: true })
+  await writeFile(join(home, 'one/sub/a'), 'a')
+  const seen: unknown[] = [await sync('one')]
+  await editor.names.publish(name, { kind: 'edit', entries: [], move: [{ from: 'sub', to: 'moved' }] })
+  seen.push(await sync('one'), await sync('two'))
+  for (const path of ['one', 'two']) expect(await readFile(join(home, path, 'moved/a'), 'utf8')).toBe('a')
+  expect((await admin.names.get(name))?.versions.map(({ writer }) => writer)).toEqual(['editor', 'ana'])
+
+  const { names } = as(token)
+  const refusal = await names.publish(name, 'x', { replaces: [] }).catch((error: unknown) => error)
+  expect(refusal).toMatchObject({ heads: [{ name }] })
+  seen.push(
+    refusal,
+    await names.get(name),
+    await collect(names.list()),
+    await names.unshare(name),
+    await names.remove(name)
+  )
+  expect(JSON.stringify(seen)).not.toMatch(/writer|editor/)
+})

@@ -81,7 +81,7 @@ const withProcesses = [
   'node/commands/service/{daemon,join,tokens}',
   'node/features/jobs/child',
   'node/folder/{lock,no-hard-links,owner}',
-  'node/folders/disks',
+  'node/folders/{disks,library}',
   'node/http/listen',
   'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
   'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network,stalls}',
@@ -95,7 +95,12 @@ const withLongWaits = [
   'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk,stream-uploads}',
   'node/transport/{bitswap,bulk,hostile-member,large-mesh,libp2p,metric-routes,relay,transport,webrtc}'
 ]
-const withModuleMocks = ['node/commands/ctl/get', 'node/folders/seeded', 'node/ipfs/file-sync', 'node/system/disk-free']
+const withModuleMocks = [
+  'node/commands/ctl/get',
+  'node/folders/{seeded,sync/simulated}',
+  'node/ipfs/file-sync',
+  'node/system/disk-free'
+]
 
 /** The longer tests of data safety and access control, most of them with clusters of real daemons. */
 const withServers = [

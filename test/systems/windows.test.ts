@@ -1,6 +1,7 @@
 /** Runs the Windows builds of Node.js and of the addons in Wine. */
+import { once } from 'node:events'
 import { globSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, stat, symlink, truncate, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readdir, readFile, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../network/schedule.ts'
@@ -35,6 +36,21 @@ async function reuseProcessId ({ system }: Computer, lockFile: string): Promise<
   await writeFile(lockFile, JSON.stringify({ ...lock, pid: Number(await readFile(pidFile, 'utf8')) }))
 }
 
+/** Opens files in another program, which shares them with no other. Returns the function that ends that program. */
+async function openExclusively ({ system }: Computer, paths: readonly string[]): Promise<() => Promise<void>> {
+  const mark = join(system.home, 'opened')
+  // The flag is UV_FS_O_EXLOCK. The program ends when its mark is deleted.
+  const script = `const [mark, ...paths] = process.argv.slice(1)
+    for (const path of paths) fs.openSync(path, 0x10000000)
+    fs.writeFileSync(mark, '')
+    setInterval(() => fs.existsSync(mark) || process.exit(), 50)`.replaceAll('\n', ';')
+  const files = [mark, ...paths.map((path) => join(system.home, path))].map((path) => `Z:${path}`)
+  const other = system.host.spawn(['wine', 'node', '--eval', script, ...files], system.env)
+  onTestFinished(() => void other.kill('SIGKILL'))
+  await eventually(async () => await stat(mark))
+  return async () => void await Promise.all([once(other, 'exit'), rm(mark)])
+}
+
 /** Returns the Linux IDs of the processes that have this argument. */
 async function processesWith (argument: string): Promise<string[]> {
   const ids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
@@ -45,6 +61,38 @@ async function processesWith (argument: string): Promise<string[]> {
 describe.runIf(has('wine', 'network'))(`Windows${needs('wine', 'network')}`, () => {
   const computer = homeNetwork({ server: linux, member: windows })
   readmeFlow(computer)
+
+  test('syncs a folder while another program has files open', async () => {
+    const pc = computer('member')
+    const at = (path: string): string => join(pc.system.home, path)
+    await createFiles(pc, ['one/edited.txt', 'one/replaced.txt', 'one/removed.txt', 'one/free.txt'])
+    const server = await pc.start()
+    for (const folder of ['one', 'two']) await pc.run(['sync', folder, '--name', 'team'])
+    for (const path of ['one/edited.txt', 'one/free.txt', 'two/replaced.txt', 'two/new.txt']) {
+      await writeFile(at(path), 'new')
+    }
+    await rm(at('two/removed.txt'))
+    await pc.run(['sync', 'two'])
+
+    const close = await openExclusively(pc, ['one/edited.txt', 'one/replaced.txt', 'one/removed.txt'])
+    expect(await pc.attempt(['sync', 'one'])).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(
+        /3 entries wait for the next sync: edited.txt \(another program is using it\)/
+      ) as string
+    })
+    expect(await pc.run(['cat', 'team/free.txt', 'team/edited.txt'])).toBe('newone/edited.txt')
+    expect(await readFile(at('one/new.txt'), 'utf8')).toBe('new')
+
+    await close()
+    for (const folder of ['one', 'two']) await pc.run(['sync', folder])
+    for (const folder of ['one', 'two']) {
+      const names = (await readdir(at(folder))).filter((name) => name !== '.pinswarm').sort()
+      expect(names).toEqual(['edited.txt', 'free.txt', 'new.txt', 'replaced.txt'])
+      for (const name of names) expect(await readFile(at(`${folder}/${name}`), 'utf8')).toBe('new')
+    }
+    await server.kill()
+  })
 
   test('runs jobs with Windows paths, and ends a run with its server', async () => {
     const pc = computer('member')

@@ -59,6 +59,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       'Store a new version of a folder or website',
       async () => (await import('./publish/publish.ts')).publish
     ),
+    sync: lazy('Keep a folder the same on several computers', async () => (await import('./sync/sync.ts')).sync),
     name: {
       summary: 'List, compare, edit and roll back published versions',
       commands: {
@@ -102,7 +103,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
     restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
     jobs: {
-      summary: 'List, run and remove the publishes and backups of --every',
+      summary: 'List, run and remove the commands that --every repeats',
       defaultCommand: 'ls',
       commands: {
         ls: printing('List the jobs of this machine', async () => (await import('./jobs/commands.ts')).ls),

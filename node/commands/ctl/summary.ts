@@ -276,7 +276,7 @@ export async function printJobs (context: CtlContext): Promise<void> {
   }
   await context.out.value(
     jobs.map(jobJson.encode),
-    () => formatJobs(jobs) || 'No jobs. To create one, use --every with publish or backup.\n'
+    () => formatJobs(jobs) || 'No jobs. To create one, use --every with sync, publish or backup.\n'
   )
 }
 

@@ -6,7 +6,7 @@ export interface Job {
   readonly id: string
   /** The command. */
   readonly kind: JobKind
-  /** The name that is published, or the folder of the backup. */
+  /** The name that is published or synced, or the folder of the backup. */
   readonly target: string
   /** The time between two runs, in ms. */
   readonly interval: number

@@ -95,7 +95,7 @@ export class Schedule {
     if (!due.some(({ id }) => this.#round.has(id))) this.#round = new Set(due.map(({ id }) => id))
     const round = due.filter(({ id }) => this.#round.has(id))
     // The backups then include the new versions.
-    return round.find(({ kind }) => kind === 'publish') ?? round[0]
+    return round.find(({ kind }) => kind !== 'backup') ?? round[0]
   }
 
   begin (id: string): void {

@@ -58,11 +58,16 @@ const reasons: ReadonlyMap<string, string> = new Map([...getSystemErrorMap().val
 export const reasonOf = (error: unknown): string => reasons.get(codeOf(error) ?? '') ?? errorText(error)
 
 /** A local file or folder cannot be read. The cause is the error of the file system. */
-export class FileError extends UsageError {}
+export class FileError extends UsageError {
+  readonly path: string
+  constructor (call: string, path: string, cause: unknown) {
+    super(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
+    this.path = path
+  }
+}
 
 /** Converts a file system error to one that names the file. */
-export const fileError = (call: string, path: string, cause: unknown): FileError =>
-  new FileError(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
+export const fileError = (call: string, path: string, cause: unknown): FileError => new FileError(call, path, cause)
 
 export function statOf (path: string): Stats {
   try {
@@ -342,7 +347,7 @@ export interface Totals {
   readonly bytes: number
 }
 
-/** Receives an entry. Only a regular file has `stats`. */
+/** Receives an entry. Only a regular file and a symbolic link have `stats`. */
 export type OnEntry = (found: Found, stats?: BigIntStats) => void
 
 /** Counts the files at or below `path`, and adds up their sizes. */
@@ -351,13 +356,15 @@ export async function totalsAt (path: string, options: WalkOptions, onEntry?: On
   for await (const found of walk(path, options)) {
     let stats: BigIntStats | undefined
     try {
-      if (found.kind === 'file') stats = lstatSync(onDisk(found.path), { bigint: true, throwIfNoEntry: false })
+      if (found.kind === 'file' || found.kind === 'symlink') {
+        stats = lstatSync(onDisk(found.path), { bigint: true, throwIfNoEntry: false })
+      }
     } catch (cause) {
       skip(found, fileError('lstat', found.path, cause), options)
     }
     onEntry?.(found, stats)
     if (found.kind !== 'directory') files++
-    bytes += Number(stats?.size ?? 0)
+    if (found.kind === 'file') bytes += Number(stats?.size ?? 0)
   }
   return { files, bytes }
 }

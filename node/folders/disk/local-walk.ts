@@ -39,6 +39,8 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
   readonly includesHidden: (name: string) => boolean
   /** Leave out sockets, FIFOs and devices, instead of treating them as unreadable. @default false */
   readonly skipsSpecial?: boolean
+  /** Receives the temporary files of downloads, which are otherwise reported. */
+  readonly onTemporary?: ((found: Found) => void) | undefined
   /** @default process.platform */
   readonly platform?: NodeJS.Platform
 }
@@ -63,6 +65,8 @@ export interface SourceScope {
   readonly isExcludedAbove?: (relative: string) => boolean
   /** Returns true for a path below the source that must not be stored as plaintext. */
   readonly isEncrypted?: ((relative: string, isFolder: boolean) => boolean) | undefined
+  /** Returns false for a path that a walk passes over without reporting it. */
+  readonly includes?: ((relative: string) => boolean) | undefined
 }
 
 /** A file or folder to upload. Each method call walks the file system again. */
@@ -95,7 +99,8 @@ export class LocalWalk {
   readonly #exclusions: Exclusions
   readonly #special = new Set<string>()
   readonly #temporary = new Set<string>()
-  readonly #modified = new Set<string>()
+  /** What has happened to each file while it was uploaded, by its full path. */
+  readonly #modified = new Map<string, string>()
   /** The skipped entries that have content, which sockets, FIFOs and devices do not. */
   readonly #unread = new Set<string>()
   readonly #notes = new Set<string>()
@@ -122,7 +127,11 @@ export class LocalWalk {
    * Opens the file or folder at `path`. If the caller has resolved a symbolic link, `given` is the path as the user
    * wrote it, against which the exclusion patterns are resolved.
    */
-  open (path: string, given = path, { exclusions, isExcludedAbove, isEncrypted }: SourceScope = {}): LocalSource {
+  open (
+    path: string,
+    given = path,
+    { exclusions, isExcludedAbove, isEncrypted, includes }: SourceScope = {}
+  ): LocalSource {
     if (locationsOf(path).some((each) => each.split(sep).some(isRecordFolder))) {
       throw new UsageError(
         `${given} belongs to the records and the trash of a folder, which are never stored. Copy it elsewhere first`
@@ -133,7 +142,8 @@ export class LocalWalk {
     const optionsOf = ({ selection, skips }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
       includes: (found) =>
-        selection?.has(found.relative) !== false && this.#admits(found, isExcluded, isEncrypted)
+        selection?.has(found.relative) !== false && includes?.(found.relative) !== false
+        && this.#admits(found, isExcluded, isEncrypted)
         && (found.kind !== 'file' || skips?.(found) !== true),
       onUnreadable: (found, reason) => {
         this.#notes.add(`skipped: ${reason}`)
@@ -146,13 +156,14 @@ export class LocalWalk {
         relative.split('/').every((name, at, names) => {
           const [each, isEachFolder] = [names.slice(0, at + 1).join('/'), isFolder || at < names.length - 1]
           return (!name.startsWith('.') || this.#policy.includesHidden(name)) && !isRecordFolder(name)
+            && !isTemporary(name)
             && !isExcluded(each + (isEachFolder ? '/' : '')) && isEncrypted?.(each, isEachFolder) !== true
         }),
       paths: () => walk(path, optionsOf()),
       totals: async (options, onEntry) => await totalsAt(path, optionsOf(options), onEntry),
       entries: (name, options) => {
         return entriesAt(path, name, optionsOf(options), (file, what) => {
-          if (options?.isUpload !== false) this.#modified.add(`${file} was ${what}`)
+          if (options?.isUpload !== false) this.#modified.set(file, what)
         })
       }
     }
@@ -202,8 +213,15 @@ export class LocalWalk {
   requireUnmodified (subject: string, remedy = ''): void {
     if (this.#modified.size === 0) return
     throw new Error(
-      `${subject} may be inconsistent: ${shortList(this.#modified)} while being read${remedy && `. ${remedy}`}`
+      `${subject} may be inconsistent: ${
+        shortList(Array.from(this.#modified, ([file, what]) => `${file} was ${what}`))
+      } while being read${remedy && `. ${remedy}`}`
     )
+  }
+
+  /** Lists the files that changed while they were uploaded, relative to their source. */
+  modifiedBelow (source: string): readonly string[] {
+    return Array.from(this.#modified.keys(), (file) => file.slice(source.length).replace(/^\//, ''))
   }
 
   /** Throws if content was skipped because it could not be read. */
@@ -220,7 +238,7 @@ export class LocalWalk {
     const name = found.relative.slice(found.relative.lastIndexOf('/') + 1)
     if (isRecordFolder(name)) return false
     if (isExcluded(listedPath(found))) this.excluded.set(found.path, found)
-    else if (isTemporary(name)) this.#temporary.add(listedPath(found))
+    else if (isTemporary(name)) (this.#policy.onTemporary ?? ((each) => this.#temporary.add(listedPath(each))))(found)
     else if (name.startsWith('.') && !this.#policy.includesHidden(name)) this.hidden.set(found.path, found)
     else if (found.kind === 'other' && this.#policy.skipsSpecial === true) this.#special.add(found.relative)
     else if (isEncrypted?.(found.relative, found.kind === 'directory') === true) {

@@ -53,7 +53,7 @@ export async function placeEntries (
 ): Promise<readonly Placement[]> {
   const placements: Placement[] = []
   const taken = new Map<string, Found>()
-  const bar = progress?.(sources.reduce((sum, { totals }) => sum + totals.bytes, 0))
+  const bar = progress?.(sources.reduce((sum, { totals }) => sum + totals.bytes, 0), 'reading')
   let compared = 0
   const onBytes = (bytes: number): void => bar?.update(compared += bytes)
 

@@ -25,6 +25,10 @@ export interface Slot {
   readonly existing: 'replace' | 'reuse' | 'conflict'
 }
 
+/** Returns true for an error that ends a download, because the remaining entries would fail too. */
+export const isDiskFailure = (error: unknown): boolean =>
+  ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'].includes(codeOf(error) ?? '')
+
 const nameTaken = (): Error => Object.assign(new Error('the name is taken'), { code: 'EEXIST' })
 
 /**

@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import { renameSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
-import { type Decryption, hashRecipients } from '../../../src/content/encryption/cipher.ts'
+import { type Decryption } from '../../../src/content/encryption/cipher.ts'
 import { isWithin } from '../../../src/content/ipfs/dag/path-below.ts'
 import { isSameVersion, markOf } from '../../../src/content/versions/ancestry.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
@@ -26,13 +26,10 @@ import { listedNames, statsOf } from '../disk/inspect.ts'
 import { digestAt, isSameFile } from '../disk/same-file.ts'
 import { stateFolder } from '../record/places.ts'
 import { RecordStore, type SaveOptions } from '../record/store.ts'
+import { ownRecipients } from '../send/sync-keys.ts'
 import { type LocalEntry, requireUnchanged } from './local-entry.ts'
 import { movedPaths } from './moved-paths.ts'
 import type { Recorded } from './stored-copies.ts'
-
-/** Returns the recipients of the current version if they are the user's own keys: all of them, or a single one. */
-const ownRecipients = ({ current }: NameState, { recipients }: Decryption): readonly string[] | undefined =>
-  [recipients, ...recipients.map((each) => [each])].find((list) => hashRecipients(list) === current.recipientsHash)
 
 /** Returns the real path of a destination, whose parent must exist. */
 export const realDestination = (path: string): string =>

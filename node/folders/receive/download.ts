@@ -1,8 +1,7 @@
 /** Downloads the file or directory tree of a CID to disk. */
-import { createWriteStream, existsSync } from 'node:fs'
-import { lstat, rm, symlink } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { lstat, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import type { ContentOptions, DirectoryEntry, RemoteNode } from '../../../src/api/client/content.ts'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { abortWith } from '../../../src/base/async/signals.ts'
@@ -17,17 +16,16 @@ import type { Decrypt } from '../disk/encryption.ts'
 import { digesting, onDisk, reasonOf } from '../disk/files.ts'
 import { partialPathIn } from '../disk/partial.ts'
 import { digestOfLink, isSameFile } from '../disk/same-file.ts'
-import { makeFolder, moveTo, namesIn, restoreMetadata, type Slot } from './create.ts'
+import { isDiskFailure, makeFolder, moveTo, namesIn, restoreMetadata, type Slot } from './create.ts'
 import type { DownloadBase } from './download-base.ts'
 import type { Deviation, Entry } from './entry.ts'
 import { localEntryAt } from './local-entry.ts'
 import { failureText, LocalFolder, type Placed } from './local-folder.ts'
+import { modeOf, writePartialFile, writePartialLink } from './partial-file.ts'
 import { KeyCheck } from './undecryptable.ts'
 import type { Updater } from './updater.ts'
 
 const concurrentFiles = 8
-/** The errors that end a download, because the remaining entries would fail too. */
-const diskFailures: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'])
 /** The errors while writing a file that concern only that file. FAT32 reports EFBIG at 4 GiB. */
 const fileFailures: ReadonlySet<string | undefined> = new Set(['ENAMETOOLONG', 'EFBIG'])
 
@@ -232,14 +230,10 @@ class Download {
     let digest: string | undefined
     const plain = this.#updater.counted(decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
     const content = base === undefined ? plain : digesting(plain, (result) => digest = result)
-    // If no mode is stored, a replaced file keeps its own.
-    const localMode = entry.replaces?.stats.isFile() === true ? Number(entry.replaces.stats.mode) : undefined
-    const mode = (entry.hasWindowsModes ? undefined : node.mode) ?? localMode
+    const modes = { ...entry, stored: node.mode, replaces: entry.replaces }
     try {
-      // The umask limits the mode of a new file, so a mode from Windows only decides whether the file is read-only.
-      const options = { flags: 'wx', mode: (mode ?? node.mode ?? 0o666) & 0o777, flush: this.#updater.isDurable }
-      const path = await this.#writeAtomically(entry, { mode, mtime: node.mtime }, async (partial) => {
-        await pipeline(content, createWriteStream(partial, options), { signal })
+      const path = await this.#writeAtomically(entry, { mode: modeOf(modes), mtime: node.mtime }, async (partial) => {
+        await writePartialFile(partial, content, { ...modes, flush: this.#updater.isDurable, signal })
       })
       this.#key.accept()
       if (path !== undefined) base?.addFile(path, entry.cid, digest)
@@ -251,11 +245,11 @@ class Download {
 
   async #writeLink ({ target, mtime }: NodeOf<'symlink'>, entry: Entry): Promise<void> {
     try {
-      const path = await this.#writeAtomically(entry, { mtime }, async (partial) => {
-        await symlink(onDisk(target), partial)
-        // Wine reports success without creating a link.
-        await lstat(partial)
-      })
+      const path = await this.#writeAtomically(
+        entry,
+        { mtime },
+        async (partial) => await writePartialLink(partial, target)
+      )
       if (path !== undefined) this.#options.base?.addFile(path, entry.cid, digestOfLink(target))
     } catch (error) {
       const remedy = this.#platform === 'win32' ? '. Windows needs Developer Mode for that' : ''
@@ -270,14 +264,14 @@ class Download {
   async #writeAtomically (
     entry: Entry,
     metadata: FileMetadata,
-    make: (partial: string | Buffer) => Promise<void>
+    make: (partial: string) => Promise<void>
   ): Promise<string | undefined> {
     const partial = partialPathIn(entry.folder.path)
     const add = async (): Promise<string | undefined> =>
       (await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform)))?.slot.path
     this.#updater.requireRealFolder(entry.folder.path)
     try {
-      await make(onDisk(partial))
+      await make(partial)
       if (await this.#keepsExisting(entry, partial)) return undefined
       await this.#restore(shown(entry), partial, metadata, entry.folder.path)
       return await this.#updater.commit(entry, partial, add)
@@ -311,7 +305,7 @@ class Download {
   }
 
   #skip (entry: Entry, cause: unknown, reason: string): void {
-    if (cause instanceof UsageError || diskFailures.has(codeOf(cause))) throw cause
+    if (cause instanceof UsageError || isDiskFailure(cause)) throw cause
     if (entry.relative === '') throw new UsageError(`cannot save ${entry.source}: ${reason}`, { cause })
     this.#deviations.push({ kind: 'skipped', entry: entry.relative, source: entry.source, reason })
   }

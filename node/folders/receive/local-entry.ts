@@ -75,14 +75,13 @@ export async function replace (local: LocalEntry, partial: string, trash: Trash 
     await chmod(onDisk(path), 0o666)
     expected = { path, stats: { ...stats, ctimeNs: localEntryAt(path)?.stats.ctimeNs ?? 0n } }
   }
-  if (trash !== undefined) {
-    requireUnchanged(expected)
-    await trash.keep(path)
-    expected = { path, stats: { ...expected.stats, nlink: stats.nlink + 1n } }
-  }
-  await retryWhileInUse(() => {
-    // Check and rename synchronously, to leave as little time as possible for another change.
-    requireUnchanged(expected)
-    renameSync(onDisk(partial), onDisk(path))
-  })
+  requireUnchanged(expected)
+  if (trash !== undefined) expected = { path, stats: { ...expected.stats, nlink: stats.nlink + 1n } }
+  const rename = async (): Promise<void> =>
+    await retryWhileInUse(() => {
+      // Check and rename synchronously, to leave as little time as possible for another change.
+      requireUnchanged(expected)
+      renameSync(onDisk(partial), onDisk(path))
+    })
+  await (trash?.keep(path, rename) ?? rename())
 }

@@ -29,6 +29,8 @@ export interface UpdateRequest {
   readonly target: Target
   /** The value of `-o`, or an empty string. */
   readonly output: string
+  /** True if `output` is never the folder around the copy. @default false */
+  readonly isExact?: boolean
   /** The name that a download of the target gets inside a folder. */
   readonly name: string
   /** Identifies the content across its versions. */
@@ -50,7 +52,7 @@ const leadsToFolder = (path: string): boolean => statSync(path, { throwIfNoEntry
 async function destinationOf (context: ClientContext, request: UpdateRequest, isFolder: boolean): Promise<string> {
   const { target, output, name, origin, timeout } = request
   if (output === '') return name
-  if (!isFolderAt(output)) return output
+  if (request.isExact === true || !isFolderAt(output)) return output
   const inner = join(output, name)
   if (!isFolder) return inner
   const hasInner = isFolderAt(inner) || interruptedDownloads(inner, origin).length > 0

@@ -129,7 +129,9 @@ function withSettingsOf (record: FolderRecord, other: FolderRecord | undefined):
     plaintext: [...new Set([...record.plaintext, ...other.plaintext])],
     excluded: { ...other.excluded, ...record.excluded },
     isIncomplete: record.isIncomplete ?? other.isIncomplete,
-    sending: record.sending ?? other.sending
+    sending: record.sending ?? other.sending,
+    identities: record.identities ?? other.identities,
+    synced: record.synced ?? (other.synced && { ...other.synced, received: undefined })
   }
 }
 
@@ -138,7 +140,15 @@ function distrusted (record: FolderRecord, root: string): FolderRecord {
   const isInside = ({ given }: Exclusion): boolean =>
     !isAbsolute(given) && locationsOf(resolve(root, given)).every((path) => relativeInside(root, path) !== undefined)
   const exclusions = record.exclusions.map((each) => isInside(each) ? each : { ...each, working: undefined })
-  return { ...record, exclusions, unexcluded: [], plaintext: [], reported: [] }
+  return {
+    ...record,
+    exclusions,
+    unexcluded: [],
+    plaintext: [],
+    reported: [],
+    identities: undefined,
+    synced: undefined
+  }
 }
 
 /** Reads the record for one server, which can have a file inside the folder and one in the state folder. */
@@ -164,7 +174,9 @@ async function loadOne (
         damage
       }
     }
-    if (seal !== undefined) return { record: { ...record, base: new Map(), sending: undefined }, origin: 'lost', files }
+    if (seal !== undefined) {
+      return { record: { ...record, base: new Map(), sending: undefined, receiving: undefined }, origin: 'lost', files }
+    }
     return { record, origin: record.merges === undefined ? 'own' : 'path', files }
   }
   const [{ checksum }, { inode, birth }] = [inside, identityOf(root)]

@@ -153,7 +153,12 @@ export class RecordStore {
     let [inside, { checksum }] = [folder && join(folder, fileNameOf(file)), loaded]
     if (inside !== undefined) {
       const text = withChecksum(encodeFolderRecord(record))
-      const [sum, settings] = [text.slice(0, text.indexOf('\n')), { ...record, base: new Map(), sending: undefined }]
+      const [sum, settings] = [text.slice(0, text.indexOf('\n')), {
+        ...record,
+        base: new Map(),
+        sending: undefined,
+        receiving: undefined
+      }]
       // An interruption must leave a seal for whichever record is in the folder.
       if (isTrusted && checksum !== undefined) await keep({ ...settings, seal: sealOf(sum, checksum) })
       try {

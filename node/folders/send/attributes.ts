@@ -3,6 +3,7 @@ import { storesAttributes } from '../../../src/content/adder/attributes.ts'
 import { attributeSettingsOf } from '../../../src/content/versions/attribute-settings.ts'
 import { settingsOf } from '../../../src/content/versions/history.ts'
 import type { AttributeSettings, NameState, NameVersion, PublishOptions } from '../../../src/content/versions/names.ts'
+import type { ReceivedVersion } from '../../../src/features/folders/record.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { releaseOf, requireAbility, storingAttributes } from '../../client/release.ts'
 import { rootOf } from '../../client/versions.ts'
@@ -17,18 +18,22 @@ export interface ResolvedAttributes {
 
 /**
  * Combines `--preserve-mode` and `--preserve-mtime` with the settings of a name. Throws if the server cannot store
- * attributes. `isReadable` is false if the token may not read the content of the name.
+ * attributes. `isReadable` is false if the token may not read the content of the name. `received` is the version
+ * that the folder has synced last.
  */
 export async function resolveAttributes (
   context: ClientContext,
   { preserveMode, preserveMtime }: AttributeFlags,
   state: NameState | undefined,
-  isReadable = true
+  isReadable = true,
+  received?: ReceivedVersion
 ): Promise<ResolvedAttributes> {
   const { signal } = context
   // Content that cannot be read must not prevent a publish, which is the way to replace it.
   const inherited: AttributeSettings = state === undefined || !isReadable
     ? settingsOf(state)
+    : received?.cid === state.current.cid && state.conflicts.length === 0
+    ? received
     : await attributeSettingsOf(state, rootOf(context, state.current).blockGet, { signal })
       .catch(() => settingsOf(state))
   signal.throwIfAborted()

@@ -23,6 +23,8 @@ export interface EncryptedSource {
   readonly record: FolderRecord
   /** The current version, if it has the recipients of this publish and its files may be reused. */
   readonly reusable?: NameVersion | undefined
+  /** True in a sync, which needs neither the size nor the attributes of a file that has not moved. */
+  readonly isSync?: boolean
 }
 
 export interface Ciphertexts {
@@ -49,7 +51,7 @@ function sizeOf ({ path }: Found): number {
 /** Reads only the files that the cache does not know, and that have the size of a file in the base. */
 export async function findCiphertexts (
   context: ClientContext,
-  { content, cache, record: { base: entries, merges }, reusable }: EncryptedSource,
+  { content, cache, record: { base: entries, merges }, reusable, isSync }: EncryptedSource,
   onBytes: (bytes: number) => void
 ): Promise<Ciphertexts> {
   const [found, withOldAttributes] = [new Map<string, Linked>(), new Map<string, StoredNode>()]
@@ -90,6 +92,10 @@ export async function findCiphertexts (
     const cid = path === undefined ? undefined : entries.get(path)?.cid
     if (path === undefined || cid === undefined) return undefined
     const unconfirmed = { cid: CID.parse(cid), size: storedSize(file) }
+    if (isSync === true && path === relative) {
+      cache.replace(relative, unconfirmed)
+      return unconfirmed
+    }
     const wanted = content.metadataOf(relative)
     try {
       const node = await nodeAt(root, path)

@@ -1,6 +1,6 @@
 /** Converts the file or folder that is passed to `publish` into the entries of a version. */
 import { join } from 'node:path'
-import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
+import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
 import type { Encryption } from '../../../src/content/encryption/cipher.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
@@ -8,6 +8,7 @@ import { UsageError } from '../../system/usage-error.ts'
 import { chunksOf, type Found, type OnEntry, realPathOf, statOf, type Totals } from '../disk/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions, SourceScope } from '../disk/local-walk.ts'
 import { ReadLog } from '../disk/read-log.ts'
+import type { Scan } from './scan.ts'
 
 export interface EntryOptions extends ReadOptions {
   /** The stored ciphertexts to send instead of encrypting these paths again, so that their blocks are stored once. */
@@ -22,6 +23,12 @@ async function* sentAgain (plaintext: AsyncIterable<Uint8Array>, node: StoredNod
   yield* stored.chunks()
 }
 
+/** Yields the content of a file, and then calls `check`, which can throw before the file is complete. */
+async function* checked (content: Content, check: () => void): AsyncGenerator<Uint8Array> {
+  yield* chunksOf(content)
+  check()
+}
+
 export class LocalContent {
   readonly kind: 'folder' | 'file'
   /** The absolute path, without symbolic links. */
@@ -32,12 +39,13 @@ export class LocalContent {
   encryption: Encryption | undefined
   readonly #source: LocalSource
   readonly #walk: LocalWalk
+  readonly #scan: Scan | undefined
 
   /**
    * Opens a file or folder. If `given` is a symbolic link, such as `current` in a folder of releases, it is followed.
    * Links inside the folder are stored as links.
    */
-  constructor (given: string, walk: LocalWalk, scope: SourceScope) {
+  constructor (given: string, walk: LocalWalk, scope: SourceScope, scan?: Scan) {
     const path = realPathOf(given)
     const stats = statOf(path)
     if (!stats.isDirectory() && !stats.isFile()) {
@@ -45,7 +53,8 @@ export class LocalContent {
     }
     this.path = path
     this.kind = stats.isDirectory() ? 'folder' : 'file'
-    this.#source = walk.open(path, given, scope)
+    this.#source = walk.open(path, given, { ...scope, includes: scan && ((relative) => scan.includes(relative)) })
+    this.#scan = scan
     this.#walk = walk
   }
 
@@ -61,7 +70,7 @@ export class LocalContent {
 
   /** Returns false if the path is left out. It need not exist. */
   admits (relative: string, isFolder: boolean): boolean {
-    return this.#source.admits(relative, isFolder)
+    return this.#scan?.waiting.has(relative) !== true && this.#source.admits(relative, isFolder)
   }
 
   paths (): AsyncIterable<Found> {
@@ -87,12 +96,23 @@ export class LocalContent {
       if (entry.path === '' && !hasRoot) continue
       // The root has an empty name, so each path below it starts with a slash, which is removed here.
       const named = { ...entry, path: entry.path.slice(1) }
-      const read = this.log.observe(named)
+      const read = this.log.observe(this.#guarded(named))
       if (read.kind !== 'file' || this.encryption === undefined) yield read
       else {
         const [plaintext, stored] = [chunksOf(read.content), options.ciphertexts?.get(read.path)]
         yield { ...read, content: stored ? sentAgain(plaintext, stored) : this.encryption.encrypt(plaintext) }
       }
     }
+  }
+
+  /** In a sync, a file that has changed since the scan fails the read. */
+  #guarded (entry: UploadEntry): UploadEntry {
+    const scan = this.#scan
+    if (scan === undefined || entry.kind === 'directory') return entry
+    if (entry.kind === 'file' && !(entry.content instanceof Uint8Array)) {
+      return { ...entry, content: checked(entry.content, () => scan.require(entry.path)) }
+    }
+    scan.require(entry.path)
+    return entry
   }
 }

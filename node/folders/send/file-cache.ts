@@ -26,11 +26,15 @@ import { sha256, withChecksum, withoutChecksum } from '../record/places.ts'
  */
 const settleTime = 60_000
 
+/** Returns a text that a change of a file alters, unless it follows the last one too closely. */
+export const stateOf = (stats: BigIntStats | undefined): string | undefined =>
+  stats && `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino}`
+
 /** Returns a text that any later change of a file alters. Returns undefined if its last change is too recent for that. */
 export function stampOf (stats: BigIntStats | undefined): string | undefined {
   const settledBefore = Date.now() - settleTime
   if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
-  return `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino}`
+  return stateOf(stats)
 }
 
 /** The formats differ only in their number, because only a cache of an earlier release can stand in for a base. */
@@ -67,6 +71,8 @@ export function decodeFileCache (text: string, header: string): Map<string, Link
   }
   return entries
 }
+
+const keyOf = (relative: string, stamp: string): string => `${stamp} ${JSON.stringify(relative)}`
 
 type CacheSource = Readonly<Record<string, unknown>>
 
@@ -138,11 +144,16 @@ export class FileCache {
     this.#reading.delete(relative)
     this.#keys.delete(relative)
     if (stamp === undefined) return undefined
-    const key = `${stamp} ${JSON.stringify(relative)}`
+    const key = keyOf(relative, stamp)
     const known = this.#use(key)
     this.#keys.set(relative, key)
     if (known === undefined) this.#reading.add(relative)
     return known
+  }
+
+  /** Returns true if a file with this stamp need not be read. */
+  has (relative: string, stamp: string | undefined): boolean {
+    return stamp !== undefined && this.#known.has(keyOf(relative, stamp))
   }
 
   #use (key: string): Linked | undefined {

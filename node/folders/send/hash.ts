@@ -29,7 +29,7 @@ export interface HashSource extends EncryptedSource, Pick<OpenSource, 'stamps'> 
  */
 export async function hashContent (context: ClientContext, source: HashSource): Promise<HashedContent> {
   const [{ err, signal, progress }, { content, totals, attributes, cache }] = [context, source]
-  const bar = progress?.(totals.bytes)
+  const bar = progress?.(totals.bytes, 'reading')
   if (bar !== undefined) err('Reading the files to find the changes.\n')
   const pause = yieldEvery(256)
   let bytes = 0

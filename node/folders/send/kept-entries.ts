@@ -53,7 +53,7 @@ export async function keepUnchanged (
   local: StoredNode,
   stored: StoredNode
 ): Promise<Kept> {
-  const bar = progress?.(totals.bytes)
+  const bar = progress?.(totals.bytes, 'reading')
   let [compared, filesRead, hasKept] = [0, 0, false]
 
   function keep (old: StoredNode): StoredNode {

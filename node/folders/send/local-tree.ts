@@ -2,8 +2,10 @@
 import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
 import type { LocalTree } from '../../../src/features/folders/local-tree.ts'
 import type { ClientContext } from '../../client/context.ts'
+import type { Decrypt } from '../disk/encryption.ts'
 import { diskStateOf, fingerprintsOf, spellingsBelow } from '../disk/inspect.ts'
 import { digestAt, isSameFile } from '../disk/same-file.ts'
+import { decryptionFailureOf } from '../receive/undecryptable.ts'
 import { hashContent, type HashedContent, type HashSource } from './hash.ts'
 import { keepUnchanged } from './kept-entries.ts'
 
@@ -14,6 +16,13 @@ export interface DiskTree extends LocalTree {
 export interface TreeSource extends HashSource, Pick<LocalTree, 'listing' | 'excluded'> {
   /** Reads the blocks of the current version, if there is one. */
   readonly blockGet: BlockGet | undefined
+  /** Lets an encrypted file be compared with a stored one. */
+  readonly decrypt: Decrypt | undefined
+}
+
+function orUndecryptable (error: unknown): false {
+  if (decryptionFailureOf(error) === undefined) throw error
+  return false
 }
 
 export function diskTree (context: ClientContext, source: TreeSource): DiskTree {
@@ -44,6 +53,11 @@ export function diskTree (context: ClientContext, source: TreeSource): DiskTree 
     fingerprintsOf: (path) => fingerprintsOf(content.pathOf(path)),
     isSameFile: async (one, other) => {
       if (typeof one !== 'string') return await isSameFile(one, other, { signal, blockGet })
+      if (source.decrypt !== undefined && !('isFolder' in other)) {
+        // The base needs the digest of a file that turns out to be stored already.
+        return await isSameFile(content.pathOf(one), other, { signal, decrypt: source.decrypt }).catch(orUndecryptable)
+          && await digestOf(one) !== undefined
+      }
       const digest = 'isFolder' in other ? other.digest : undefined
       return digest === undefined
         ? await isSameFile(content.pathOf(one), other, { signal, blockGet })

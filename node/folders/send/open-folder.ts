@@ -1,19 +1,23 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
+import { rmSync } from 'node:fs'
+import { basename } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import type { PublishOptions } from '../../../src/content/versions/names.ts'
 import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
-import type { Confirmable, Decision, PlanOptions } from '../../../src/features/folders/types.ts'
+import type { Decision, DetailedPlan, PlanOptions } from '../../../src/features/folders/types.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended, jobOptions } from '../../client/job-run.ts'
 import { localAuthor } from '../../client/merge-heads.ts'
 import { note } from '../../client/notes.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
+import { defaultExclusion, isExcludedByDefault } from '../disk/default-exclusions.ts'
 import { Exclusions } from '../disk/exclusions.ts'
-import { realPathOf } from '../disk/files.ts'
+import { type Found, onDisk, realPathOf } from '../disk/files.ts'
 import { LocalWalk } from '../disk/local-walk.ts'
+import { isAbandoned } from '../disk/partial.ts'
 import { currentExclusions } from '../record/exclusions.ts'
-import { makeStateFolder } from '../record/places.ts'
+import { makeStateFolder, shortHash } from '../record/places.ts'
 import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
 import { plaintextRefusal, publishesPlaintext } from '../record/source-scope.ts'
 import { RecordStore } from '../record/store.ts'
@@ -24,6 +28,7 @@ import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
 import { requireShareable } from './site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from './source.ts'
+import { type SyncKeys, syncKeysOf } from './sync-keys.ts'
 
 export interface OpenFolder extends OpenSource, Before {
   readonly local: DiskTree
@@ -37,13 +42,26 @@ export interface OpenFolder extends OpenSource, Before {
   readonly attributes: ResolvedAttributes
   /** The encrypted subfolders that are left out. */
   readonly leftOut: readonly string[]
+  /** Set if an encrypted folder syncs. */
+  readonly keys: SyncKeys | undefined
+  /** A hash of the options that decide which paths are left out. */
+  readonly scope: string
   readonly planOptions: PlanOptions
   /** The options of the request. */
   readonly options: PublishOptions
 }
 
 /** Resolves if the user accepts all of these decisions, and otherwise rejects. */
-export type Decide = (decisions: readonly Decision[], record: FolderRecord) => Promise<void>
+export type Decide = (decisions: readonly Decision[], subject: Subject, plan?: DetailedPlan) => Promise<void>
+
+/** The name and the recipients of a publish. */
+export type Subject = Pick<FolderRecord, 'name' | 'recipients'>
+export const subjectOf = ({ name, encryption }: OpenFolder): Subject => ({ name, recipients: encryption?.recipients })
+
+/** Deletes the temporary file of a download whose process has ended. */
+function removeAbandoned ({ path, kind }: Found): void {
+  if (kind !== 'directory' && isAbandoned(basename(path))) rmSync(onDisk(path), { force: true })
+}
 
 /** Reads the exclusions. A job repeats its arguments in each run, so they do not bring back one that the user has removed. */
 async function exclusionsOf (context: ClientContext, record: FolderRecord, source: string, options: FolderOptions) {
@@ -88,35 +106,48 @@ export async function openFolder (
   options: FolderOptions,
   decide: Decide
 ): Promise<OpenFolder> {
-  const [{ name, state, isReadable }, { environment, job }, { dryRun, share }] = [before, context, options]
-  const attributes = await resolveAttributes(context, options, state, isReadable)
+  const [{ name, state, isReadable }, { environment, job }, { dryRun, share, sync }] = [before, context, options]
   // Create these folders before the walk, because they may be inside the source.
   const caches = isReadable ? await cacheFolder(environment) : undefined
   const problem = await makeStateFolder(environment).then(() => undefined, errorText)
   const path = realPathOf(given)
   const store = await RecordStore.open(context, { name, path, state: isReadable ? state : undefined })
   const { record: stored, origin } = await recordOf(store, path, new FileCache(caches, name))
+  if (origin === 'foreign' && sync?.isNameGiven === false) {
+    throw new UsageError(
+      `the record in ${path} was not written in this folder on this computer. If the folder is meant to sync with the name ${
+        JSON.stringify(name)
+      }, give that with --name`
+    )
+  }
+  const attributes = await resolveAttributes(context, options, state, isReadable, sync && stored.synced?.received)
   const merges = options.merge ?? stored.merges
   if (store.damage !== undefined) {
     const effect = merges === true ? '. The folder now publishes with --merge, so that it removes nothing' : ''
     note(context, `warning: the record of this folder in ${store.damage}${effect}`)
   }
-  requireRecord(context, store, { path, merges: merges === true, problem })
+  requireRecord(context, store, { path, merges: merges === true, problem, verb: sync ? 'sync' : 'publish' })
   if (merges === true && !isReadable) throw new UsageError(`--merge ${needsRead}`)
 
-  const encryption = await resolveEncryption(options, stored, { state, isDamaged: stored.isIncomplete === true })
+  const keys = sync && await syncKeysOf({ ...options, ...sync }, stored, state)
+  const encryption = await resolveEncryption({ ...options, ...keys }, stored, {
+    state,
+    isDamaged: stored.isIncomplete === true
+  })
   const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
   const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
-  const confirmed = new Set<Confirmable>([...options.confirm, ...options.allowShrink ? ['shrink' as const] : []])
+  const confirmed = new Set(options.confirm)
   // The walk would already use the new patterns, so this decision cannot wait for the plan.
   if (!dryRun && !confirmed.has('ignore-file')) {
     await decide(problems.map((each) => ({ kind: 'ignore-file', problem: each })), stored)
   }
 
-  const walk = new LocalWalk(attributes.flags, walkPolicy(options), ownExclusions)
-  const source = await openSource(walk, given, { exclusions, isEncrypted: scope?.leavesOut })
+  const onTemporary = sync && (dryRun ? () => {} : removeAbandoned)
+  const walk = new LocalWalk(attributes.flags, { ...walkPolicy(options), onTemporary }, ownExclusions)
+  const applied = sync ? [defaultExclusion, ...exclusions] : exclusions
+  const source = await openSource(walk, given, { exclusions: applied, isEncrypted: scope?.leavesOut }, sync?.scan)
   const { content } = source
-  checkSources(context, walk, [source], { ...options, allowShrink: confirmed.has('shrink') })
+  checkSources(context, walk, [source], { ...options, allowShrink: confirmed.has('shrink') || sync !== undefined })
   if (merges === true && content.kind === 'file') {
     throw new UsageError('--merge needs a folder. To add one file to a name, use "name put"')
   }
@@ -125,18 +156,41 @@ export async function openFolder (
 
   const [isChange, isFull] = [encryption?.isChange === true, options.full || encryption?.isChange === true]
   const isMerge = merges === true && !isChange
-  const cache = new FileCache(caches, name, cacheSource(path, walk, attributes, encryption !== undefined))
+  const cache = new FileCache(caches, name, {
+    ...cacheSource(path, walk, attributes, encryption !== undefined),
+    // A sync does not check the attributes of the ciphertexts that it caches.
+    ...keys && { isSync: true }
+  })
   // A full upload reads every file, so the cache may serve its plan.
-  if (!options.full || !(isMerge || dryRun)) await cache.load()
+  // A sync loads the cache only if something has changed.
+  if (sync === undefined && (!options.full || !(isMerge || dryRun))) await cache.load()
   // The cache of 0.6.0 is the only record of what a folder had.
   if (dryRun && (!store.hasBase || encryption !== undefined)) cache.freeze()
-  const record = { ...stored, merges, exclusions, unexcluded, plaintext: scope?.allowed ?? stored.plaintext }
+  const leftOut = [...scope?.leftOut ?? []]
+  const scopeHash = shortHash(JSON.stringify([applied, share && options.hidden, leftOut]))
+  const record: FolderRecord = {
+    ...stored,
+    merges,
+    exclusions,
+    unexcluded,
+    plaintext: scope?.allowed ?? stored.plaintext,
+    ...sync && {
+      // An empty folder is filled, whatever the same path has had before.
+      base: stored.merges !== true && source.totals.files === 0 ? new Map() : stored.base,
+      identities: isUnattended(job) ? stored.identities : keys?.identities,
+      synced: stored.synced?.received?.scope === scopeHash
+        ? stored.synced
+        : stored.synced && { ...stored.synced, received: undefined }
+    }
+  }
+  const isOwnExclusion = sync ? (relative: string) => !isExcludedByDefault(relative) : () => true
   const current = isReadable ? state?.current : undefined
   const request = {
     ...options.version,
     ...jobOptions(job),
     ...attributes.options,
-    refuseShrink: !confirmed.has('shrink'),
+    // A sync counts files instead, because removing one large file is an ordinary change.
+    refuseShrink: !confirmed.has('shrink') && sync === undefined,
     recipientsHash: encryption?.recipientsHash,
     // A token that cannot read the name leaves it to the server whether the recipients change.
     changeRecipients: options.changeRecipients && (state === undefined || isChange)
@@ -151,7 +205,9 @@ export async function openFolder (
     origin,
     encryption,
     attributes,
-    leftOut: [...scope?.leftOut ?? []],
+    leftOut,
+    keys,
+    scope: scopeHash,
     options: request,
     local: diskTree(context, {
       ...source,
@@ -159,7 +215,9 @@ export async function openFolder (
       record,
       attributes: request,
       reusable: isFull && !isMerge ? undefined : current,
-      excluded: Array.from(walk.excluded.values(), ({ relative }) => relative),
+      excluded: Array.from(walk.excluded.values(), ({ relative }) => relative).filter(isOwnExclusion),
+      isSync: sync !== undefined,
+      decrypt: keys?.decryption.decrypt,
       blockGet: current && rootOf(context, current).blockGet
     }),
     planOptions: {
@@ -171,6 +229,7 @@ export async function openFolder (
       recordedRecipients: options.encryptTo.length === 0 ? encryption?.recipientsHash : undefined,
       ignoreProblems: dryRun ? problems : [],
       confirmed,
+      sync,
       label: { author: localAuthor(share), time: Date.now() }
     }
   }

@@ -9,7 +9,7 @@ import { planFolder } from '../../../src/features/folders/plan.ts'
 import type { FolderRecord } from '../../../src/features/folders/record.ts'
 import { UnreadableHeadsError } from '../../../src/features/folders/rescue.ts'
 import { recordVersion } from '../../../src/features/folders/settle.ts'
-import type { FolderPlan } from '../../../src/features/folders/types.ts'
+import type { DetailedPlan } from '../../../src/features/folders/types.ts'
 import { checkLimits, settingsFor, validateOptions } from '../../../src/features/publishing/publish-rules.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended } from '../../client/job-run.ts'
@@ -19,13 +19,13 @@ import { findName, type SendOptions } from '../../client/send-version.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { RecordStore } from '../record/store.ts'
-import type { Decide, OpenFolder } from './open-folder.ts'
+import { type Decide, type OpenFolder, subjectOf } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
 import { reuseProblem, uploadAll, uploadEdit, type UploadResult } from './upload.ts'
 
 /** A plan, and the state of the name to which it applies. */
-export interface PlannedPublish extends FolderPlan {
+export interface PlannedPublish extends DetailedPlan {
   readonly state: NameState | undefined
   /** The pins for the files of `rescues`, if there are any. */
   readonly rescue: Rescue | undefined
@@ -34,9 +34,11 @@ export interface PlannedPublish extends FolderPlan {
 export interface PublishEvents {
   readonly decide: Decide
   /** Called once other people's files are safe. */
-  readonly onRescued: (rescue: Rescue) => void
+  readonly onRescued?: (rescue: Rescue) => void
   /** Called once the version exists, even if it has too few copies. Without `edit`, every file was uploaded. */
-  readonly onStored: (plan: PlannedPublish) => void
+  readonly onStored?: (plan: PlannedPublish, version: NameVersion) => void
+  /** Called once the request has succeeded. */
+  readonly onSent?: (result: UploadResult) => void
 }
 
 /** Returns the plan for a state of the name. Writes nothing but the cache. */
@@ -149,7 +151,7 @@ async function apply (
     // A publish that the server will refuse must not leave a pin behind.
     await requireAcceptable(folder, plan)
     await storeRescue(context, state, rescue)
-    events.onRescued(rescue)
+    events.onRescued?.(rescue)
   }
   const request = crypto.randomUUID()
   // Without these entries, a file that is stored now and deleted later would stay in the name.
@@ -163,7 +165,7 @@ async function apply (
     // A change that arrives during the upload must be merged or rescued too.
     replaces: isReadable ? headsOf(state).map(({ cid }) => cid) : undefined,
     onVersion: async (version) => {
-      events.onStored(applied)
+      events.onStored?.(applied, version)
       await recordStored(context, folder, applied, version).catch((cause: unknown) => {
         if (record.merges === true || context.job !== undefined) {
           throw new UsageError(`the version is stored, but ${errorText(cause)}`, { cause })
@@ -191,18 +193,21 @@ async function apply (
   )
 }
 
-export async function publishFolder (
+/** Returns the result, and the plan that has led to it. */
+export async function sendFolder (
   context: ClientContext,
   opened: OpenFolder,
   events: PublishEvents
-): Promise<UploadResult> {
+): Promise<UploadResult & { readonly plan: PlannedPublish }> {
   const folder = { ...opened, record: await rememberOptions(context, opened) }
   const { name, record, planOptions: { changesRecipients } } = folder
   return await commitChange(folder.isReadable ? folder.state : undefined, async (found) => {
     const merges = found !== undefined && record.merges === true && !changesRecipients
     const plan = await planPublish(context, folder, merges ? await withoutConflicts(context, found) : found)
-    await events.decide(plan.decisions, record)
-    return await apply(context, folder, plan, events)
+    await events.decide(plan.decisions, subjectOf(folder), plan)
+    const result = await apply(context, folder, plan, events)
+    events.onSent?.(result)
+    return { ...result, plan }
   }, async () => {
     const effect = record.merges === true ? 'Merging with the new version' : 'This publish replaces that change'
     note(context, `The name was changed in the meantime. ${effect}.`)

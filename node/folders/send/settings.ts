@@ -4,9 +4,12 @@ import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import type { NameState, PublishOptions } from '../../../src/content/versions/names.ts'
 import type { BaseEntry, FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
 import type { Confirmable } from '../../../src/features/folders/types.ts'
+import { requireUpdate } from '../../../src/features/publishing/publish-rules.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended } from '../../client/job-run.ts'
 import { note } from '../../client/notes.ts'
+import { findName } from '../../client/send-version.ts'
+import { isForbidden, isUploadOnly } from '../../client/upload-token.ts'
 import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { type ExclusionFlags, Exclusions } from '../disk/exclusions.ts'
@@ -17,9 +20,22 @@ import { stateFolder } from '../record/places.ts'
 import { RecordStore, type SaveOptions } from '../record/store.ts'
 import type { FileCache } from './file-cache.ts'
 import type { EncryptionOptions } from './folder-encryption.ts'
+import type { Scan } from './scan.ts'
 import type { SourceOptions } from './source.ts'
 
-export interface FolderOptions extends WalkFlags, EncryptionOptions, SourceOptions {
+export interface SyncOptions {
+  /** The paths of the key files. */
+  readonly identity: readonly string[]
+  /** The other names with which the folder syncs. */
+  readonly otherNames: readonly string[]
+  /** False if the name comes from the record of the folder. */
+  readonly isNameGiven: boolean
+  readonly scan: Scan
+}
+
+export interface FolderOptions extends WalkFlags, EncryptionOptions, Omit<SourceOptions, 'allowShrink'> {
+  /** Set if the folder also receives the changes of others. */
+  readonly sync?: SyncOptions
   readonly full: boolean
   readonly allowPlaintext: boolean | undefined
   /** The patterns and ignore files to forget. */
@@ -40,6 +56,19 @@ export interface Before {
 }
 
 export const needsRead = 'needs a token with the scope read, or an upload token of pinswarm 0.7.0 or later'
+
+export async function readBefore (context: ClientContext, name: string, share: boolean | undefined): Promise<Before> {
+  const before = await findName(context, name).then(
+    async (state) => ({ name, state, isReadable: !await isUploadOnly(context, name) }),
+    (error: unknown) => {
+      if (!isForbidden(error)) throw error
+      return { name, state: undefined, isReadable: false }
+    }
+  )
+  // The server checks this again, but only after the files have been read.
+  if (isUnattended(context.job)) requireUpdate(name, before.state, { share })
+  return before
+}
 
 /** Saves a record. A failure is only a warning if an outdated record makes the next publish keep more files, not fewer. */
 export async function saveRecord (
@@ -112,7 +141,12 @@ export async function recordOf (
 export function requireRecord (
   { job, program }: ClientContext,
   { hasBase, record: { name, isIncomplete } }: RecordStore,
-  { path, merges, problem }: { readonly path: string, readonly merges: boolean, readonly problem: string | undefined }
+  { path, merges, problem, verb }: {
+    readonly path: string,
+    readonly merges: boolean,
+    readonly problem: string | undefined,
+    readonly verb: 'publish' | 'sync'
+  }
 ): void {
   if (problem !== undefined && job !== undefined) {
     throw new UsageError(
@@ -128,8 +162,8 @@ export function requireRecord (
   throw new UsageError(
     `the base of ${path} is ${
       isIncomplete === true ? 'damaged' : 'missing'
-    }, so nothing was published. Without it, a job cannot tell your changes from other people's. Check that the right disk is mounted, check the changes with "${program} publish ${
+    }, so nothing was ${verb}ed. Without it, a job cannot tell your changes from other people's. Check that the right disk is mounted, check the changes with "${program} ${verb} ${
       quoted(path)
-    } --name ${quoted(name)} --dry-run", and publish by hand`
+    } --name ${quoted(name)} --dry-run", and ${verb} by hand`
   )
 }

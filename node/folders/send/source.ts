@@ -7,6 +7,7 @@ import type { Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
 import { LocalContent } from './content.ts'
 import { stampOf } from './file-cache.ts'
+import type { Scan } from './scan.ts'
 
 export interface SourceOptions {
   readonly share: boolean
@@ -27,19 +28,22 @@ export interface OpenSource {
   readonly stamps: ReadonlyMap<string, string | undefined>
 }
 
-export const walkPolicy = ({ share, hidden }: SourceOptions): WalkPolicy => ({
+export const walkPolicy = ({ share, hidden }: Pick<SourceOptions, 'share' | 'hidden'>): WalkPolicy => ({
   includesHidden: (name) => !share || hidden.includes(name),
   skipsSpecial: true
 })
 
 /** Opens and lists a file or folder. */
-export async function openSource (walk: LocalWalk, path: string, scope: SourceScope): Promise<OpenSource> {
-  const [content, listing] = [new LocalContent(path, walk, scope), new Map<string, boolean>()]
+export async function openSource (walk: LocalWalk, path: string, scope: SourceScope, scan?: Scan): Promise<OpenSource> {
+  const [content, listing] = [new LocalContent(path, walk, scope, scan), new Map<string, boolean>()]
   const stamps = new Map<string, string | undefined>()
-  const totals = await content.totals({}, ({ relative, kind }, stats) => {
-    listing.set(relative, kind === 'directory')
-    stamps.set(relative, stampOf(stats))
+  const totals = await content.totals({}, (found, stats) => {
+    const stamp = stampOf(stats)
+    listing.set(found.relative, found.kind === 'directory')
+    stamps.set(found.relative, stamp)
+    scan?.add(found, stats, stamp)
   })
+  scan?.complete()
   return { path, content, totals, listing, stamps }
 }
 

@@ -53,7 +53,7 @@ export async function uploadAll (
 /** Sends an edit. Returns undefined for a single file that an upload token must send again, because it cannot name a CID. */
 export async function uploadEdit (
   context: ClientContext,
-  { name, content, local }: OpenFolder,
+  { name, content, local, planOptions }: OpenFolder,
   { state, edit: { remove, move, uploads } }: { readonly state: NameState, readonly edit: PlannedEdit },
   request: SendOptions
 ): Promise<UploadResult | undefined> {
@@ -67,7 +67,7 @@ export async function uploadEdit (
     }
   }
   const skipped = remove.length + move.length + uploads.size === 0
-    ? await skipUnchanged(context, state, options)
+    ? await skipUnchanged(context, state, options, planOptions.sync !== undefined)
     : undefined
   if (skipped === undefined && content.kind === 'file' && await usesUploadToken(context, name)) return undefined
   // The request is sent even without changes, because the server then confirms that a holder has the content.

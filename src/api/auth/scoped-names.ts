@@ -1,8 +1,8 @@
 /** Wraps `Names` so that a scoped token can publish, remove and unshare names only as its permissions allow. */
-import { writerKey } from '../../model/pin/versions.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { HeadsChangedError, type Names } from '../../content/versions/names.ts'
 import { parseName, sitePrefix } from '../../content/versions/syntax.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import { ApiError, forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import { hasScope, type Scope } from './scopes.ts'

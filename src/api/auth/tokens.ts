@@ -1,7 +1,6 @@
 /**
  * Scoped API tokens and their file format. Only hashes are stored, so reading the file does not reveal usable tokens.
  */
-import { usersPrefix } from '../../content/versions/syntax.ts'
 import { base64url } from 'multiformats/bases/base64'
 import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../base/encoding/go/json.ts'
@@ -9,6 +8,7 @@ import { formatGoTime, parseGoTime } from '../../base/encoding/go/time.ts'
 import { withChecksum, withoutChecksum } from '../../base/encoding/json-checksum.ts'
 import { DecodeError } from '../../base/errors.ts'
 import { minVersionBytes } from '../../content/versions/names.ts'
+import { usersPrefix } from '../../content/versions/syntax.ts'
 import type { Scope } from './scopes.ts'
 import { isScope, isUploadToken, scopes } from './scopes.ts'
 

@@ -2,12 +2,19 @@
  * Wraps `Names` for an upload token. Such a token can use only its owner's names, and can publish only content that it
  * uploads or that the name already has, with the default settings.
  */
-import { writerKey } from '../../model/pin/versions.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
-import { type Names, type NameSource, type PublishOptions, type NameVersion, type NameHeads, HeadsChangedError } from '../../content/versions/names.ts'
+import {
+  HeadsChangedError,
+  type NameHeads,
+  type Names,
+  type NameSource,
+  type NameVersion,
+  type PublishOptions
+} from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import { badRequest, forbidden } from '../errors.ts'
 import { requireSharing } from './sharing.ts'
 import { type Grant, ownerKey, uploadPrefix, uploadQuota } from './tokens.ts'

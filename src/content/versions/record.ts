@@ -1,5 +1,4 @@
 /** The stored form of a version: a pin whose root links to the content and to the record that describes it. */
-import { writerKey } from '../../model/pin/versions.ts'
 import * as dagPb from '@ipld/dag-pb'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { CID } from 'multiformats/cid'
@@ -9,6 +8,7 @@ import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import { maxVersions } from './history.ts'
 import type { Ancestry, AttributeSettings, NameVersion, VersionRecord } from './names.ts'
 import { isRecipientsHash, isValidName, recordKey, versionPrefix } from './syntax.ts'
@@ -82,7 +82,9 @@ const isNumbers = (value: unknown): value is Ancestry['ancestors'] =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => isCount(each))
 
 /** Returns the fields that releases up to 0.7.0 ignore. An invalid one counts as absent, as in `attributeSettingsIn`. */
-function ancestryIn (fields: Readonly<Record<string, unknown>>): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack'> {
+function ancestryIn (
+  fields: Readonly<Record<string, unknown>>
+): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack'> {
   const { line, ancestors, discarded, since }: Readonly<Record<string, unknown>> = { ...fields['ancestry'] as object }
   const isValid = isText(line) && isNumbers(ancestors) && isNumbers(discarded) && isCount(since)
   return {
@@ -137,7 +139,14 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
     if (text.length <= maxCachedLength) validated.set(cid, known)
   }
   const [{ record }, writer] = [known, pin.metadata?.[writerKey]?.slice(0, maxWriterLength)]
-  return { cid, ...record, seen: { ...record.seen }, hidden: [...record.hidden], shared: isShared(pin), ...writer && { writer } }
+  return {
+    cid,
+    ...record,
+    seen: { ...record.seen },
+    hidden: [...record.hidden],
+    shared: isShared(pin),
+    ...writer && { writer }
+  }
 }
 
 /** Returns the fields of a record that depend on its format, or undefined if they or the format are invalid. */

@@ -38,7 +38,9 @@ const fields = {
   storesMtime: optional(boolean).about('true if uploads to the name should store modification times'),
   recipientsHash: optional(text).about('present if the files are encrypted: the hash of the sorted public keys'),
   shared: boolean,
-  writer: optional(text).about('a label for the machine or token that wrote the version. An upload token does not get it')
+  writer: optional(text).about(
+    'a label for the machine or token that wrote the version. An upload token does not get it'
+  )
 }
 
 export const versionJson: Codec<NameVersion> = struct(fields).about({ title: 'NameVersion' })

@@ -3,7 +3,9 @@ import { shortList } from '../../base/format-list.ts'
 import { isWithin, parentsOf } from '../../content/ipfs/dag/path-below.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
 import type { LocalTree } from './local-tree.ts'
+import { noIncoming } from './plan-incoming.ts'
 import type { FolderRecord } from './record.ts'
+import { syncDecisions, trashedBy } from './sync-checks.ts'
 import type { Decision, Outline, PlanInput } from './types.ts'
 
 /** The maximum number of excluded entries that a record recognizes after a rename. */
@@ -36,15 +38,16 @@ const isEmptied = ({ local, record }: PlanInput): boolean =>
 
 function recordProblem (
   { local, record, origin, state, options }: PlanInput,
-  { removed }: Outline
+  { removed, incoming = noIncoming }: Outline
 ): string | undefined {
   if (origin !== 'foreign') return undefined
-  const { recordedRecipients } = options
+  const [{ recordedRecipients }, trashed] = [options, trashedBy(incoming)]
   const effects = [
     ...(recordedRecipients ?? state?.current.recipientsHash) === state?.current.recipientsHash
       ? []
       : [`encrypt to ${record.recipients?.join(', ')}`],
-    ...removed.length === 0 ? [] : [`remove ${shortList(removed)}`]
+    ...removed.length === 0 ? [] : [`remove ${shortList(removed)}`],
+    ...trashed.length === 0 ? [] : [`move ${shortList(trashed)} to the trash`]
   ]
   return effects.length === 0
     ? undefined
@@ -84,7 +87,7 @@ export function decisionsOf (input: PlanInput, outline: Outline, newlyPublic: re
     ['mount', listing(unmounted, 'the disks that were mounted here are missing, so their files would be removed')],
     [
       'shrink',
-      options.isUnattended && isEmptied(input)
+      (options.sync === undefined ? options.isUnattended : removed.length > 0) && isEmptied(input)
       && `${local.path} has only hidden or system files left. Check that it is complete and mounted`
     ],
     [
@@ -99,7 +102,12 @@ export function decisionsOf (input: PlanInput, outline: Outline, newlyPublic: re
       listing(renamedExclusions(input, newlyPublic), 'these entries were excluded before, and would become public')
     ]
   ]
+  const ofSync = options.sync === undefined ? [] : syncDecisions(input, outline, outline.incoming ?? noIncoming)
   const confirmed: ReadonlySet<string> = options.confirmed
-  return [...problems.flatMap(([kind, problem]) => problem ? { kind, problem } : []), ...outline.decisions ?? []]
+  return [
+    ...problems.flatMap(([kind, problem]) => problem ? { kind, problem } : []),
+    ...outline.decisions ?? [],
+    ...ofSync
+  ]
     .filter(({ kind }) => !confirmed.has(kind))
 }

@@ -4,7 +4,7 @@ import { isSameVersion, markOf } from '../../content/versions/ancestry.ts'
 import { type BaseEntry, seenIn } from './record.ts'
 import type { StoredView } from './stored-view.ts'
 import { keysOf } from './survey.ts'
-import type { Comparison } from './types.ts'
+import type { Comparison, PlanInput } from './types.ts'
 
 export interface MergeChanges {
   /** The entries of the base that the user has changed or removed. */
@@ -109,3 +109,8 @@ export async function mergeChanges (input: Comparison, stored: StoredView, uncha
 /** Returns true if nobody has changed the name since an entry was recorded. */
 export const isInStep = (entry: BaseEntry | undefined, { current, conflicts }: Comparison['state']): boolean =>
   conflicts.length === 0 && isSameVersion(entry?.version, current)
+
+/** Returns true if a sync has brought the folder to the only head of the name, which has not changed since. */
+export const hasReceived = ({ record, state, options }: Pick<PlanInput, 'record' | 'state' | 'options'>): boolean =>
+  options.sync !== undefined && state?.conflicts.length === 0 && state.current.shared === options.share
+  && record.synced?.received?.cid === state.current.cid && record.base.size > 0

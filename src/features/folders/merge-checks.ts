@@ -11,6 +11,9 @@ import type { Comparison, Decision, Outline } from './types.ts'
 /** A merge may always remove or replace up to this number of files. */
 const fewFiles = 10
 
+/** Returns true if so many files are more than an ordinary change affects. */
+export const isMost = (count: number, total: number): boolean => count > fewFiles && count * 2 > total
+
 interface MergeResult {
   readonly uploads: ReadonlyMap<string, string>
   readonly copies: readonly Copy[]
@@ -40,7 +43,7 @@ function shrinkProblem ({ local, origin, present, changed }: Comparison, { remov
   const count = removed.length + replaced.length
   const isAllOther = origin === 'path' && count > 1 && count === total
     && [...present].every(([path, { isFolder }]) => isFolder || changed.has(path))
-  if (!isAllOther && (count <= fewFiles || count * 2 <= total)) return undefined
+  if (!isAllOther && !isMost(count, total)) return undefined
   return `${local.path} has ${replaced.length === 0 ? 'lost' : removed.length === 0 ? 'changed' : 'lost or changed'} ${
     formatCount(count)
   } of the ${formatCount(total)} files that it had. Check that it is the same folder, and complete`
@@ -101,7 +104,8 @@ export async function checkMerge (
     }`
     decisions.push({ kind: 'older', problem })
   }
-  const isBlind = local.isEncrypted && record.base.size === 0 && record.isIncomplete !== true
+  const isBlind = local.isEncrypted && options.sync === undefined && record.base.size === 0
+    && record.isIncomplete !== true
   if (isBlind && copies.length > 1 && copies.length * 2 > [...hashed.entries.values()].filter(Boolean).length) {
     decisions.push({
       kind: 'duplicates',
@@ -118,7 +122,7 @@ export async function checkMerge (
       }`
     })
   }
-  // A user who watches may send the files again that a private name has lost.
-  const lost = options.share || options.isUnattended ? changes.returning : []
+  // A user who publishes by hand may send the files again that a private name has lost.
+  const lost = options.share || options.isUnattended || options.sync !== undefined ? changes.returning : []
   return { decisions, removed: losses.removed, returning: [...lost, ...await readded(input, stored, result)] }
 }

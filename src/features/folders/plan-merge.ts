@@ -9,8 +9,9 @@ import { type Entries, folderOf, nodeAt, StoredNode, type TreeNode } from '../..
 import { previewMerge } from '../../content/versions/merge/preview.ts'
 import { type Copy, mergeFolders } from '../../content/versions/merge/three-way.ts'
 import { PathNode } from './local-tree.ts'
-import { isInStep, type MergeChanges, mergeChanges } from './merge-changes.ts'
+import { hasReceived, isInStep, type MergeChanges, mergeChanges } from './merge-changes.ts'
 import { checkMerge } from './merge-checks.ts'
+import { noIncoming, planIncoming } from './plan-incoming.ts'
 import type { SentEntry } from './record.ts'
 import { readParents, sentEntry } from './settle.ts'
 import { StoredView } from './stored-view.ts'
@@ -106,6 +107,11 @@ export async function planMerge (input: Comparison): Promise<Outline> {
     copies: [...heads.copies, ...copies],
     base: selected.base,
     withheld: selected.withheld,
+    moves: input.moves,
+    isNameEmpty: heads.entries.size === 0,
+    incoming: options.sync === undefined || hasReceived(input)
+      ? noIncoming
+      : await planIncoming(input, stored, { entries, base: selected.base, sent }),
     stillPublic,
     sent
   }

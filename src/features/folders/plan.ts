@@ -1,14 +1,17 @@
-/** Decides what publishing a local file or folder does. Nothing here writes to the disk or to the cluster. */
+/** Decides what publishing or syncing a local folder does. Nothing here writes to the disk or to the cluster. */
 import { toArray } from '../../base/async/to-array.ts'
 import { changesBetween, storedFiles } from '../../content/versions/changes.ts'
 import { decisionsOf, excludedEntries, needsChoice } from './decisions.ts'
 import { PathNode } from './local-tree.ts'
-import { isInStep } from './merge-changes.ts'
+import { hasReceived, isInStep } from './merge-changes.ts'
+import { noIncoming } from './plan-incoming.ts'
 import { planMerge } from './plan-merge.ts'
 import { noEdit, planReplacement } from './plan-replacement.ts'
-import { withInterruptedPublish } from './settle.ts'
+import { withInterruptedPublish, withInterruptedSync } from './settle.ts'
 import { surveyFolder } from './survey.ts'
-import type { FolderPlan, Outline, PlanInput } from './types.ts'
+import type { DetailedPlan, Outline, PlanInput } from './types.ts'
+
+const noChange = { edit: noEdit, changes: [], sent: [], removed: [], returning: [] }
 
 /** Plans the first version of a name. That needs no CIDs, so each file is read only once, by the upload. */
 async function planCreation ({ local: { listing } }: PlanInput): Promise<Outline> {
@@ -33,9 +36,11 @@ async function outlineOf (input: PlanInput): Promise<Outline> {
     && [top.cid, hashed.root.cid.toString()].every((cid) => cid === state.current.content)
   // If neither side has changed since a publish of the whole folder, its paths need not be compared.
   if (isAsRecorded && !options.isFull && record.merges !== true) {
-    return { merges: false, edit: noEdit, changes: [], base: record.base, sent: [], removed: [], returning: [] }
+    return { ...noChange, merges: false, base: record.base }
   }
   const comparison = { ...input, ...await surveyFolder(local, hashed, record.base), state, hashed }
+  const { changed, missing, present } = comparison
+  if (hasReceived(input) && changed.size + missing.size === 0) return { ...noChange, merges: true, base: present }
   return await (record.merges === true && !options.changesRecipients ? planMerge : planReplacement)(comparison)
 }
 
@@ -54,8 +59,9 @@ function newlyPublicOf (
  * Returns the plan for publishing local content to a name. Throws UnreadableHeadsError if it cannot rule out that other
  * people's files would be lost, and MergeRefusedError if the folder merges, but the conflicts of the name cannot.
  */
-export async function planFolder (given: PlanInput): Promise<FolderPlan> {
-  const input = { ...given, record: await withInterruptedPublish(given) }
+export async function planFolder (given: PlanInput): Promise<DetailedPlan> {
+  const received = { ...given, record: await withInterruptedSync(given) }
+  const input = { ...received, record: await withInterruptedPublish(received) }
   const [{ local, record }, outline] = [input, await outlineOf(input)]
   const { merges, edit, fullBecause, changes, sent, base, copies = [], stillPublic = [], withheld = [] } = outline
   const newlyPublic = newlyPublicOf(input, outline)
@@ -70,6 +76,8 @@ export async function planFolder (given: PlanInput): Promise<FolderPlan> {
     newlyPublic,
     stillPublic,
     withheld,
+    moves: outline.moves ?? new Map(),
+    incoming: outline.incoming ?? noIncoming,
     decisions: decisionsOf(input, outline, newlyPublic),
     next: {
       ...record,

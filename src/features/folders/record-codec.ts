@@ -46,6 +46,24 @@ const header = json.struct({
     request: json.text,
     entries: json.listOf(json.struct({ path, storedAt: path, isFolder: json.boolean, localCid: json.optional(word) }))
   })),
+  receiving: json.optional(json.struct({
+    version: json.struct({ author: json.text, number: json.int64, line: json.optional(json.text) }),
+    entries: json.listOf(
+      json.struct({ path, isFolder: json.boolean, cid: json.optional(word), digest: json.optional(json.text) })
+    )
+  })),
+  identities: json.optional(texts),
+  synced: json.optional(json.struct({
+    rolledBack: json.int64,
+    waiting: json.mapOf(json.int64),
+    received: json.optional(json.struct({
+      cid: word,
+      scope: json.text,
+      stamps: json.optional(json.text),
+      storesMode: json.optional(json.boolean),
+      storesMtime: json.optional(json.boolean)
+    }))
+  })),
   seal: json.optional(json.struct({ inode: json.text, birth: json.text, checksums: texts }))
 })
 

@@ -1,6 +1,6 @@
 /** The record of a local folder: everything that it remembers about one name in one cluster. */
 import { descendsFrom, type VersionMark } from '../../content/versions/ancestry.ts'
-import type { NameState } from '../../content/versions/names.ts'
+import type { AttributeSettings, NameState } from '../../content/versions/names.ts'
 
 /** The state of one path when the folder and the name last agreed about it. */
 export interface BaseEntry {
@@ -52,6 +52,30 @@ export interface SentEntry {
   readonly localCid?: string | undefined
 }
 
+/** What a folder remembers of its last sync. */
+export interface LastSync {
+  /** The last rollback of the name that the folder has followed, or 0. */
+  readonly rolledBack: number
+  /** The Unix time in ms since which each entry has been waiting, by its path. */
+  readonly waiting: Readonly<Record<string, number>>
+  /** Set if the folder has received all of a version. */
+  readonly received?: ReceivedVersion | undefined
+}
+
+/** The version's attribute settings are included, because finding them out can need its top folder. */
+export interface ReceivedVersion extends AttributeSettings {
+  readonly cid: string
+  /** A hash of the options that decide which paths are synced. */
+  readonly scope: string
+  /** A hash of the paths, sizes and times of the local entries. It is absent if one of them had changed too recently. */
+  readonly stamps?: string | undefined
+}
+
+/** A stored entry that a sync puts into the folder. */
+export interface ReceivedEntry extends Pick<BaseEntry, 'isFolder' | 'cid' | 'digest'> {
+  readonly path: string
+}
+
 export interface FolderSettings {
   /** The value of `--merge`. Undefined until the folder has been published. */
   readonly merges?: boolean | undefined
@@ -70,6 +94,12 @@ export interface FolderSettings {
   readonly isIncomplete?: boolean | undefined
   /** Set from just before a merge is sent until its version is in the base. */
   readonly sending?: { readonly request: string, readonly entries: readonly SentEntry[] } | undefined
+  /** Set from just before a sync gives these entries their paths until they are in the base. */
+  readonly receiving?: { readonly version: VersionMark, readonly entries: readonly ReceivedEntry[] } | undefined
+  /** The paths of the key files with which a sync decrypts. */
+  readonly identities?: readonly string[] | undefined
+  /** Set once the folder has synced. */
+  readonly synced?: LastSync | undefined
 }
 
 export interface FolderRecord extends FolderSettings {

@@ -1,4 +1,4 @@
-/** Adds the entries that a publish has sent to the record of the folder. */
+/** Adds the entries that have been sent or received to the record of the folder. */
 import { mapInOrder } from '../../base/async/concurrently.ts'
 import { formatCid } from '../../base/encoding/cid-text.ts'
 import { parentOf } from '../../content/ipfs/dag/path-below.ts'
@@ -84,6 +84,22 @@ export async function withInterruptedPublish ({ record, state, open }: PlanInput
     // Without that version, only a CID that was computed from the local bytes shows that the file has arrived.
     if ((own === undefined && cid !== localCid) || (old?.version?.number ?? -1) >= version.number) continue
     base.set(path, successorEntry(old, { isFolder, cid, version: markOf(version) }))
+  }
+  return { ...rest, base }
+}
+
+/** Returns the record with those entries of an interrupted sync that have arrived. */
+export async function withInterruptedSync ({ local, record, signal }: PlanInput): Promise<FolderRecord> {
+  const { receiving, ...rest } = record
+  if (receiving === undefined) return rest
+  const [base, { version }] = [new Map(record.base), receiving]
+  for (const { path, ...entry } of receiving.entries) {
+    const old = base.get(path)
+    if (local.spellingOf(path) !== path || (old?.version?.number ?? -1) > version.number) continue
+    const hasArrived = entry.isFolder
+      ? local.listing.get(path)
+      : await local.isSameFile(path, entry).catch(() => signal.throwIfAborted())
+    if (hasArrived === true) base.set(path, successorEntry(old, { ...entry, version }))
   }
   return { ...rest, base }
 }

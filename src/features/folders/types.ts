@@ -1,15 +1,28 @@
-/** The input and the result of the plan for publishing a folder. */
+/** The input and the result of the plan for publishing or syncing a folder. */
 import type { Change } from '../../content/versions/changes.ts'
 import type { CopyLabel } from '../../content/versions/merge/copy-name.ts'
-import type { StoredNode } from '../../content/versions/merge/nodes.ts'
+import type { StoredNode, TreeNode } from '../../content/versions/merge/nodes.ts'
 import type { Copy } from '../../content/versions/merge/three-way.ts'
 import type { NameState, NameVersion, PathMove } from '../../content/versions/names.ts'
 import type { HashedTree, LocalTree } from './local-tree.ts'
 import type { Base, FolderRecord, RecordOrigin, SentEntry } from './record.ts'
 import type { Survey } from './survey.ts'
 
+export const confirmable = [
+  'excluded',
+  'ignore-file',
+  'join',
+  'mount',
+  'older',
+  'record',
+  'replace',
+  'rollback',
+  'shrink',
+  'withdrawn'
+] as const
+
 /** The doubts that a user can overrule. */
-export type Confirmable = 'excluded' | 'ignore-file' | 'mount' | 'older' | 'record' | 'replace' | 'shrink' | 'withdrawn'
+export type Confirmable = typeof confirmable[number]
 
 /** A reason not to apply a plan. Those that are not `Confirmable` need another command first. */
 export interface Decision {
@@ -36,6 +49,8 @@ export interface PlanOptions {
   readonly confirmed: ReadonlySet<Confirmable>
   /** Names the copies of local files. */
   readonly label: CopyLabel
+  /** Set if the folder also receives the changes of others. `otherNames` are those with which it already syncs. */
+  readonly sync?: { readonly otherNames: readonly string[] } | undefined
 }
 
 export interface PlanInput {
@@ -58,7 +73,37 @@ export interface PlannedEdit {
   readonly uploads: ReadonlyMap<string, string>
 }
 
-export interface FolderPlan {
+/** An entry of the name that the folder lacks. */
+export interface Arrival {
+  /** The local path, which can be spelled differently from that in the name. */
+  readonly path: string
+  readonly storedAt: string
+  readonly node: TreeNode
+}
+
+/** An entry that is left as it is, although the folder and the name may differ about it. */
+export interface PendingEntry {
+  readonly path: string
+  /** A sentence that starts in lowercase, and has no final period. */
+  readonly reason: string
+}
+
+/** The changes of a sync to the local folder, in the order in which they are made. */
+export interface Incoming {
+  readonly removedFiles: readonly string[]
+  /** Each folder comes before its parent. */
+  readonly removedFolders: readonly string[]
+  /** The folders to create, each before its entries. */
+  readonly folders: readonly Arrival[]
+  /** The files that are taken from the local path `from`. */
+  readonly moves: ReadonlyArray<Arrival & { readonly from: string }>
+  readonly downloads: ReadonlyArray<Arrival & { readonly replaces: boolean }>
+  /** The entries whose case someone has changed, on a disk that ignores it. Each comes before its parent. */
+  readonly respellings: ReadonlyArray<PathMove & { readonly isFolder: boolean }>
+  readonly pending: readonly PendingEntry[]
+}
+
+export interface DetailedPlan {
   /** True if other people's changes stay. Otherwise, the name becomes equal to the folder. */
   readonly merges: boolean
   /** Undefined if everything is uploaded. */
@@ -77,6 +122,10 @@ export interface FolderPlan {
   readonly stillPublic: readonly string[]
   /** The local files that are not sent, because someone has or may have removed them from the name. */
   readonly withheld: readonly string[]
+  /** The old path of each local file that the user has moved, by its new one. */
+  readonly moves: ReadonlyMap<string, string>
+  /** It is empty unless the folder syncs. */
+  readonly incoming: Incoming
   readonly decisions: readonly Decision[]
   /** The record once the version exists. `recordVersion` adds the entries of `sent` to it. */
   readonly next: FolderRecord
@@ -92,8 +141,8 @@ export interface Comparison extends PlanInput, Survey {
 /** The part of a plan that depends on whether the folder merges. */
 export interface Outline
   extends
-    Pick<FolderPlan, 'merges' | 'edit' | 'fullBecause' | 'changes' | 'sent'>,
-    Partial<Pick<FolderPlan, 'copies' | 'rescues' | 'stillPublic' | 'withheld' | 'decisions'>>
+    Pick<DetailedPlan, 'merges' | 'edit' | 'fullBecause' | 'changes' | 'sent'>,
+    Partial<Pick<DetailedPlan, 'copies' | 'rescues' | 'stillPublic' | 'withheld' | 'moves' | 'incoming' | 'decisions'>>
 {
   /** The entries of the next base, without those of `sent`. */
   readonly base: Base
@@ -101,4 +150,5 @@ export interface Outline
   readonly removed: readonly string[]
   /** The local files that come back although the name has lost them. */
   readonly returning: readonly string[]
+  readonly isNameEmpty?: boolean
 }

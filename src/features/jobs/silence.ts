@@ -24,7 +24,7 @@ function overdueSentences (machine: string, job: JobStatus): string {
   const { id, kind, target, uptimeSinceSuccess, lastError = '', isRunning } = job
   const error = lastError.replaceAll(/\s+/g, ' ').trim().slice(0, maxErrorLength).toWellFormed().replace(/\.$/, '')
   return sentences(
-    `The ${kind === 'backup' ? 'backup to' : 'publish of'} ${target} on ${machine} has not succeeded for ${
+    `The ${kind === 'backup' ? 'backup to' : `${kind} of`} ${target} on ${machine} has not succeeded for ${
       durationText(uptimeSinceSuccess)
     }.`,
     error !== '' && `The last error was: ${error}.`,

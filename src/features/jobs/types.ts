@@ -1,6 +1,6 @@
-/** Describes jobs, which are the publishes and backups that a server repeats by itself. */
+/** Describes jobs, which are the publishes, syncs and backups that a server repeats by itself. */
 
-export const jobKinds = ['publish', 'backup'] as const
+export const jobKinds = ['publish', 'backup', 'sync'] as const
 export type JobKind = typeof jobKinds[number]
 
 /** What other trusted servers learn about a job. */
@@ -15,7 +15,7 @@ export interface JobSummary {
 /** What a server knows about one of its own jobs. */
 export interface JobStatus extends JobSummary {
   readonly id: string
-  /** The name that is published, or the folder of the backup. */
+  /** The name that is published or synced, or the folder of the backup. */
   readonly target: string
   /** How long the server has run since the last success, in ms. Sleep and downtime do not count. */
   readonly uptimeSinceSuccess: number

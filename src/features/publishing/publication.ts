@@ -1,5 +1,4 @@
 /** One publish request: sends the content to its holders, and then writes the version. */
-import { writerKey } from '../../model/pin/versions.ts'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { LruMap } from '../../base/collections/bounded-map.ts'
@@ -30,6 +29,7 @@ import { fit } from '../../model/pin/fit.ts'
 import { keptOptions } from '../../model/pin/kept-options.ts'
 import { defaultPinOptions, isAllocatedTo, type Pin, type PinOptions, pinWith } from '../../model/pin/pin.ts'
 import { shareKey } from '../../model/pin/sharing.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isHeld } from './current-holders.ts'
 import type { EncryptedContentCheck } from './encrypted-content.ts'
@@ -243,7 +243,9 @@ export class Publication {
     const isRollback = this.#isPath && state !== undefined && state.current.content !== wanted.content
     const record = {
       ...own,
-      rolledBack: isRollback ? own.number : Math.max(0, ...headsOf(state).map((head) => head.rolledBack ?? 0)) || undefined,
+      rolledBack: isRollback
+        ? own.number
+        : Math.max(0, ...headsOf(state).map((head) => head.rolledBack ?? 0)) || undefined,
       ancestry: ancestryOf(own, { replaced: state?.versions ?? [], parents, last: written.get(name) }),
       merges: (merges ?? state?.current.merges) || undefined
     }

@@ -1,11 +1,11 @@
 /** The RPC methods through which browser tabs change names. */
-import { machineName } from '../../cluster/members/machine-name.ts'
-import { writerKey } from '../../model/pin/versions.ts'
 import type { EditorContext } from '../../cluster/components.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, type Names, type NameVersion } from '../../content/versions/names.ts'
 import { publishedVersionJson, versionJson } from '../../content/versions/version-json.ts'
+import { writerKey } from '../../model/pin/versions.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { readPublish } from './publish-decoder.ts'
 

@@ -236,6 +236,35 @@ test.skipIf(process.getuid?.() !== 0)("root creates a job for another user's ser
   expect((await pinswarm('jobs', 'run', 'team')).stderr).toContain('This folder publishes with --merge')
 })
 
+test('a sync job takes over from a publish job, receives changes, and saves only the path of its key', async () => {
+  const [one, two, key] = ['studio-one', 'studio-two', 'studio-key'].map((name) => join(home, name)) as [
+    string,
+    string,
+    string
+  ]
+  await write({ 'studio-one/a.txt': 'a', 'studio-one/b.txt': 'b' })
+  await succeed('keygen', key)
+  const recipient = (await succeed('keygen', '--public', key)).trim()
+  await succeed('publish', one, '--name', 'studio', '--merge', '--encrypt-to', recipient, '--every', '1d')
+  const created = await inFolder('.', 'sync', 'studio-one', '--identity', 'studio-key', '--every', '1h')
+  expect(created).toMatchObject({ code: 0, stderr: expect.stringContaining(`saves the path ${key}, and not the key`) })
+  expect(await jobsOf('studio')).toMatchObject([{
+    kind: 'sync',
+    args: ['--name=studio', `--identity=${key}`, '--', one]
+  }])
+  expect(await jobFiles()).not.toContain('AGE-SECRET-KEY')
+
+  await succeed('sync', two, '--name', 'studio', '--identity', key)
+  await rename(join(two, 'a.txt'), join(two, 'c.txt'))
+  await rm(join(two, 'b.txt'))
+  await succeed('sync', two)
+  await succeed('jobs', 'run', 'studio')
+  expect((await readdir(one)).sort()).toEqual(['.pinswarm', 'c.txt'])
+  await rm(key)
+  expect(await pinswarm('jobs', 'run', 'studio')).toMatchObject(failure(key))
+  await succeed('jobs', 'rm', 'studio')
+})
+
 test('a stopped server takes no job, but its jobs can be listed and removed', async () => {
   await write({ 'stopped/a.txt': 'a' })
   const publish = ['publish', join(home, 'stopped'), '--name', 'stopped', '--every', '1d']

@@ -2,10 +2,12 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { describe, expect, it, onTestFinished, type TestContext } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, type TestContext, vi } from 'vitest'
 import { mountExt4, mountSmall, mountWithoutLinks } from '../../small-file-system.ts'
 import { failure } from '../commands/ctl/publish/publisher.ts'
-import { Family, numbered, type Person, sharing, type Texts, textsIn } from './family.ts'
+import { Family, numbered, type Person, sharing, syncing, type Texts, textsIn } from './family.ts'
+
+afterEach(() => void vi.restoreAllMocks())
 
 const unmount = (path: string): void => void execFileSync('umount', [path])
 
@@ -33,6 +35,35 @@ describe('a disk that ignores case', () => {
     await ben.publish('--merge')
     return { family, anna, ben }
   }
+
+  it('syncs a change of case, and lets the second of two twins wait', async (context) => {
+    const { family, anna } = await syncing({ 'trip/a.jpg': 'a', 'trip/b.jpg': 'b' })
+    const carl = await family.person()
+    onTestFinished(onDisk(context, carl, (path) => mountWithoutLinks(path, `${path}.image`)))
+    await carl.sync('--name', 'photos')
+    await anna.move('trip/a.jpg', 'trip/A.JPG')
+    await anna.move('trip', 'Trip')
+    await anna.sync()
+    await carl.write({ 'trip/b.jpg': 'edited' })
+    await carl.sync()
+    await anna.sync()
+    expect([anna.files, carl.files, carl.trash]).toEqual([
+      { 'Trip/A.JPG': 'a', 'Trip/b.jpg': 'edited' },
+      anna.files,
+      []
+    ])
+
+    await anna.write({ 'Trip/B.jpg': 'twin', other: 'other' })
+    await anna.sync()
+    for (let runs = 0; runs < 2; runs++) {
+      expect(await carl.trySync()).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('Trip/B.jpg (this disk cannot tell it from Trip/b.jpg') as string
+      })
+    }
+    expect(carl.files).toEqual({ 'Trip/A.JPG': 'a', 'Trip/b.jpg': 'edited', other: 'other' })
+    expect(await family.files()).toEqual(anna.files)
+  })
 
   it('follows a change of case, and removes nothing', async (context) => {
     const { family, anna, ben } = await shared(context, numbered(31, 'holiday/'))
@@ -132,4 +163,37 @@ it('merges a read-only folder, whose record is in the state folder', async (cont
   }
   expect([existsSync(join(carl.folder, '.pinswarm')), readdirSync(carl.folder)]).toEqual([false, ['c']])
   expect(await family.files()).toEqual({ ...ben.files, c: 'three' })
+})
+
+describe('a sync', () => {
+  it('moves files to, from and on a mounted subfolder, and keeps a removed one in the trash', async (context) => {
+    const { anna, ben } = await syncing({ a: 'a' })
+    const disk = join(ben.folder, 'disk')
+    mountMemory(context, disk)
+    onTestFinished(() => unmount(disk))
+    await ben.write({ 'disk/b': 'b', 'disk/c': 'c', 'disk/d': 'd' })
+    for (const person of [ben, anna]) await person.sync()
+    for (const [from, to] of [['a', 'disk/a'], ['disk/b', 'b'], ['disk/c', 'disk/e']] as const) {
+      await anna.move(from, to)
+    }
+    await anna.write({ 'disk/d': null })
+    for (const person of [anna, ben]) await person.sync()
+    expect([ben.files, ben.trash]).toEqual([anna.files, ['d']])
+  })
+
+  it('removes nothing from the name when the disk is full, and continues once there is space', async (context) => {
+    const { family, anna } = await syncing({ a: 'a', large: 'l'.repeat(1_500_000) })
+    const carl = await family.person()
+    onDisk(context, carl, (path) => mountSmall(path, 2) || undefined)
+    onTestFinished(() => unmount(dirname(carl.folder)))
+    const filler = join(dirname(carl.folder), 'filler')
+    writeFileSync(filler, new Uint8Array(1_000_000))
+    for (let runs = 0; runs < 2; runs++) {
+      expect(await carl.trySync(['--name', 'photos'])).toMatchObject(failure('no space left'))
+    }
+    expect([carl.files['large'], await family.files()]).toEqual([undefined, anna.files])
+    rmSync(filler)
+    await carl.sync()
+    expect(carl.files).toEqual(anna.files)
+  })
 })

@@ -100,6 +100,22 @@ export class Person {
     return await this.succeed('get', '--update', 'photos', '-o', `${this.folder}/.`, ...flags)
   }
 
+  async sync (...flags: string[]): Promise<string> {
+    return await this.succeed('sync', this.folder, ...flags)
+  }
+
+  /** Runs a sync that may fail. With `isJob`, it is a later run of a job. */
+  async trySync (flags: readonly string[] = [], isJob = false): Promise<RunResult> {
+    const run = async () => await this.run('sync', this.folder, ...flags)
+    const result = await (isJob ? this.#asJob(run) : run())
+    await this.#family.wait(5000)
+    return result
+  }
+
+  get trash (): readonly string[] {
+    return Object.values(textsIn(join(this.folder, '.pinswarm/trash'))).sort()
+  }
+
   /** Runs a publish that may fail. */
   async tryPublish (...flags: string[]): Promise<RunResult> {
     const result = await this.run('publish', this.folder, '--name', 'photos', ...flags)
@@ -113,9 +129,13 @@ export class Person {
 
   /** Publishes as a later run of a job does. */
   async runJob (...flags: string[]): Promise<RunResult> {
+    return await this.#asJob(async () => await this.tryPublish(...flags))
+  }
+
+  async #asJob (run: () => Promise<RunResult>): Promise<RunResult> {
     this.#family.listenToJobs()
     Object.assign(this.env, { PINSWARM_JOB: 'repeat', PINSWARM_JOB_INTERVAL: '86400000' })
-    return await this.tryPublish(...flags).finally(() => Object.assign(this.env, { PINSWARM_JOB: undefined }))
+    return await run().finally(() => Object.assign(this.env, { PINSWARM_JOB: undefined }))
   }
 
   /** Leaves the folder with what pinswarm 0.6.0 has kept of it. */
@@ -249,5 +269,15 @@ export async function sharing (files: Texts, { servers = 1, flags = [] as readon
   await anna.publish('--merge', ...flags)
   await ben.succeed('get', 'photos', '-o', ben.folder)
   await ben.publish('--merge', ...flags)
+  return { family, anna, ben }
+}
+
+/** Returns two people who both have these files, and sync them with `flags`. */
+export async function syncing (files: Texts, { servers = 1, flags = [] as readonly string[] } = {}) {
+  settleFiles()
+  const family = await Family.start(servers)
+  const [anna, ben] = [await family.person(), await family.person(servers - 1)]
+  await anna.write(files)
+  for (const person of [anna, ben]) await person.sync('--name', 'photos', ...flags)
   return { family, anna, ben }
 }

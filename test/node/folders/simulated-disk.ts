@@ -17,7 +17,18 @@ export function resolveCase (path: string): string {
 }
 
 const flushed = new Set<string>()
-export const power = { isOff: false }
+/** Once `fuse` accesses have been made, `onBlown` is called, and the disk fails like that of a killed process. */
+export const power = { isOff: false, fuse: Infinity, onBlown: (): void => {} }
+
+/** Returns the path of the entry that the disk finds, and counts the access. */
+export function access (path: string): string {
+  if (power.fuse-- === 0) {
+    power.isOff = true
+    power.onBlown()
+  }
+  if (power.fuse < 0) throw new Error('the process was killed')
+  return resolveCase(path)
+}
 
 function contentOf (path: string): string | undefined {
   const stats = statSync(path, { throwIfNoEntry: false })

@@ -4,7 +4,8 @@ import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import { note } from '../../../client/notes.ts'
-import { updatedPath, updateInPlace, type UpdateRequest } from '../../../folders/receive/update.ts'
+import { updateFolder, type UpdateFolderOptions } from '../../../folders/library/update.ts'
+import type { UpdateRequest, UpdateResult } from '../../../folders/receive/update.ts'
 import type { Outcome } from '../../../folders/receive/updater.ts'
 import type { CtlContext } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
@@ -18,7 +19,7 @@ function summaryOf ({ added, replaced, adjusted, unchanged, kept }: Record<Outco
 
 /** Updates the local copy of a target. Throws if any entry still differs afterwards. */
 export async function runUpdate (context: CtlContext, request: UpdateRequest): Promise<void> {
-  const [{ dryRun }, path] = [request, await updatedPath(context, request)]
+  const [{ dryRun }, seen] = [request, {} as { path?: string, result?: UpdateResult }]
   const counts = { added: 0, replaced: 0, adjusted: 0, unchanged: 0, kept: 0 }
   let received = 0
   const status = isInteractive() ? statusLine(context.err) : undefined
@@ -26,25 +27,33 @@ export async function runUpdate (context: CtlContext, request: UpdateRequest): P
     status?.clear()
     context.err(text)
   }
-  const timer = status
-    && setInterval(() => status.update(`${summaryOf(counts)}, ${humanBytes(received)} received`), 200)
-  const { deviations, removed, own, trash } = await updateInPlace({ ...context, err }, path, request, {
+  let timer: NodeJS.Timeout | undefined
+  const command: UpdateFolderOptions['command'] = {
+    request,
+    onPath: (path) => {
+      seen.path = path
+      timer = status && setInterval(() => status.update(`${summaryOf(counts)}, ${humanBytes(received)} received`), 200)
+    },
     onBytes: (bytes) => void (received += bytes),
     onOutcome: async (change, relative, isFolder) => {
       counts[change]++
       if (change === 'unchanged') return
-      const shown = (relative || basename(path)).toWellFormed() + (isFolder ? '/' : '')
+      const shown = (relative || basename(seen.path ?? '')).toWellFormed() + (isFolder ? '/' : '')
       status?.clear()
       // In text, the kept entries are listed at the end, with their reasons.
       await context.out.value(
         { change, path: shown },
         () => change === 'kept' ? '' : `${change.padEnd(9)}${printable(shown)}\n`
       )
-    }
-  }).finally(() => {
-    clearInterval(timer)
-    status?.clear()
-  })
+    },
+    onUpdated: (result) => seen.result = result
+  }
+  await updateFolder(context.client, request.output, { name: request.name, context: { ...context, err }, command })
+    .finally(() => {
+      clearInterval(timer)
+      status?.clear()
+    })
+  const [{ path = '' }, { deviations = [], removed = [], own = [], trash } = {}] = [seen, seen.result]
   note(context, `${summaryOf(counts)}.${dryRun ? ' This was a dry run, so nothing was changed.' : ''}`)
   if (trash?.count) {
     note(

@@ -1,4 +1,5 @@
-/** Implements `--every`, which turns a `publish` or a `backup` into a job. */
+/** Implements `--every`, which turns a `publish`, a `sync` or a `backup` into a job. */
+import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -13,6 +14,7 @@ import { optionOf } from '../../../folders/record/exclusions.ts'
 import { sha256 } from '../../../folders/record/places.ts'
 import { RecordStore } from '../../../folders/record/store.ts'
 import { type CommandContext, type CtlContext, dashed, type Flags, UsageError, type Values } from '../command.ts'
+import { decryptionOf } from '../decrypt-flags.ts'
 import type { filterFlags } from '../flags/selection.ts'
 import { parseCid, parseTarget } from '../ids.ts'
 import { isName } from '../lookup/resolve.ts'
@@ -28,6 +30,8 @@ interface Plan extends ReturnType<typeof splitFlags> {
   /** Distinguishes the jobs of one target. */
   readonly selection?: unknown
   readonly operands: readonly string[]
+  /** Printed once the job is saved. */
+  readonly notes?: readonly string[]
 }
 
 /** The variables that locate the bases and the cache of `publish`, and that `~/` in a pattern stands for. */
@@ -64,7 +68,8 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
   const { err, environment, flags: { every: interval = 0 } } = context
   const { folder, isOwn, program } = server
   const { kind, target, selection, first, later, operands } = plan
-  const id = sha256(JSON.stringify([kind, target, selection])).slice(0, 8)
+  // A name has one job, so a sync takes over from a publish.
+  const id = sha256(JSON.stringify([kind === 'sync' ? 'publish' : kind, target, selection])).slice(0, 8)
   const args = [...later, '--', ...operands]
   const earlier = (await listJobs(folder.path)).find((job) => job.id === id)
   const replaces = earlier !== undefined
@@ -86,7 +91,8 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
   const lines = [
     `${replaces ? 'Replaced' : 'Saved'} the job ${id}, which runs every ${
       intervalText(interval)
-    }. To check it, run: ${program} jobs`
+    }. To check it, run: ${program} jobs`,
+    ...plan.notes ?? []
   ]
   if (earlier?.job !== undefined && !isDeepStrictEqual(earlier.job.args, args)) {
     lines.push(`It used to run: ${commandOf(earlier.job)}`, `It now runs: ${commandOf({ kind, args })}`)
@@ -140,21 +146,48 @@ function ipnsSource ({ args: [source = ''], flags }: Context<PublishFlags>): str
   throw new UsageError('--encrypt-to applies only to a file or folder on this computer. Download the content first')
 }
 
+/** Returns the flags in a form that does not depend on the working folder. */
+const withAbsolutePaths = <Given extends ExclusionFlags>(flags: Given) => ({
+  ...flags,
+  ignoreFile: flags.ignoreFile.map((file) => resolve(file)),
+  excludeBase: flags.exclude.length + flags.ignoreFile.length === 0 ? undefined : resolve(flags.excludeBase ?? '.')
+})
+
 /** Runs a publish to `name` on the server, and saves it if it succeeds. Returns the exit code. */
 export async function createPublishJob (
   context: Context<PublishFlags>,
   definitions: Flags,
   { name, isLocal }: { readonly name: string, readonly isLocal: boolean }
 ): Promise<number> {
-  const { exclude, ignoreFile, excludeBase } = context.flags
-  const words = splitFlags('publish', definitions, {
-    ...context.flags,
-    ignoreFile: ignoreFile.map((file) => resolve(file)),
-    excludeBase: exclude.length + ignoreFile.length === 0 ? undefined : resolve(excludeBase ?? '.')
-  })
+  const words = splitFlags('publish', definitions, { ...withAbsolutePaths(context.flags) })
   const server = await serverFor(context)
   const source = isLocal ? await localSource(context, server, name) : ipnsSource(context)
   return await create(context, server, { ...words, kind: 'publish', target: name, operands: [source] })
+}
+
+/** Runs a sync with `name` on the server, and saves it if it succeeds. Returns the exit code. */
+export async function createSyncJob (
+  context: Context<Omit<PublishFlags, 'merge'> & { readonly identity: readonly string[] }>,
+  definitions: Flags,
+  name: string
+): Promise<number> {
+  const [{ args: [folder = ''], flags }, merging] = [context, { ...context, flags: { ...context.flags, merge: true } }]
+  const server = await serverFor(context)
+  const isNew = !existsSync(folder)
+  const source = isNew ? resolve(folder) : await localSource(merging, server, name)
+  const remembered = isNew ? undefined : await RecordStore.open(context, { name, path: await realpath(source) })
+  const given = flags.identity.length > 0 ? flags.identity : remembered?.record.identities ?? []
+  // A private key that was given by mistake must not reach the disk, or the arguments of a process.
+  await decryptionOf({ identity: given })
+  if (flags.encryptTo.length > 0) {
+    await (await import('../../../folders/disk/encryption.ts')).encryptionTo(flags.encryptTo)
+  }
+  const identity = given.map((file) => resolve(file))
+  const words = splitFlags('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
+  const notes = identity.map((file) =>
+    `The job saves the path ${file}, and not the key. It fails while that file is missing.`
+  )
+  return await create(context, server, { ...words, kind: 'sync', target: name, operands: [source], notes })
 }
 
 /** Runs a backup on the server, and saves it if it succeeds. Returns the exit code. */

@@ -45,6 +45,8 @@ export function intervalText (ms: number): string {
  */
 export type FlagRule = 'always' | 'first' | 'never' | 'refused'
 
+const firstOnly = (...keys: readonly string[]) => Object.fromEntries(keys.map((key) => [key, 'first' as const]))
+
 export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRule>>>> = {
   publish: {
     every: 'never',
@@ -76,6 +78,32 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     wait: 'first',
     waitTimeout: 'first',
     quiet: 'first',
+    dryRun: 'refused'
+  },
+  sync: {
+    every: 'never',
+    name: 'always',
+    share: 'always',
+    identity: 'always',
+    ...firstOnly(
+      'keep',
+      'keepFor',
+      'copies',
+      'allowHidden',
+      'preserveMode',
+      'preserveMtime',
+      'encryptTo',
+      'exclude',
+      'ignoreFile',
+      'excludeBase',
+      'unexclude',
+      'allowPlaintext',
+      'allowShrink',
+      'confirm',
+      'emptyTrash',
+      'wait',
+      'waitTimeout'
+    ),
     dryRun: 'refused'
   },
   backup: {

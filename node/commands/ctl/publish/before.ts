@@ -1,38 +1,24 @@
-/** Reads the name before a publish, and compares the new version with it. */
+/** Compares a new version with the name as it was before. */
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { type Change, storedFiles } from '../../../../src/content/versions/changes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
-import { requireUpdate } from '../../../../src/features/publishing/publish-rules.ts'
-import { isUnattended } from '../../../client/job-run.ts'
 import { note } from '../../../client/notes.ts'
-import { findName } from '../../../client/send-version.ts'
-import { isForbidden, isUploadOnly } from '../../../client/upload-token.ts'
 import { changesOfVersions, rootOf } from '../../../client/versions.ts'
 import { type Before, needsRead } from '../../../folders/send/settings.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import type { PublishContext } from './flags.ts'
 import type { Effects } from './print-changes.ts'
 
-export async function readBefore (context: PublishContext, name: string): Promise<Before> {
-  const { flags, job } = context
-  const before = await findName(context, name).then(
-    async (state) => ({ name, state, isReadable: !await isUploadOnly(context, name) }),
-    (error: unknown) => {
-      if (!isForbidden(error)) throw error
-      return { name, state: undefined, isReadable: false }
-    }
-  )
-  // The server checks this again, but only after the files have been read.
-  if (isUnattended(job)) requireUpdate(name, before.state, flags)
-  if (!before.isReadable && flags.wait) throw new UsageError(`--wait ${needsRead}`)
-  if (!before.isReadable && flags.dryRun) {
+/** Refuses or explains the flags that need to read the name, if the token cannot. */
+export function checkReadable (context: PublishContext, { isReadable }: Before): void {
+  if (!isReadable && context.flags.wait) throw new UsageError(`--wait ${needsRead}`)
+  if (!isReadable && context.flags.dryRun) {
     note(
       context,
       'This token cannot read the current version, so all files are listed as added, and their size is not compared with it.'
     )
   }
-  return before
 }
 
 /** Lists the changes in a new version. The version is already published, so an error is printed instead of thrown. */

@@ -1,6 +1,4 @@
 /** The flags of the commands that create a version. */
-import { settingsOf } from '../../../../src/content/versions/history.ts'
-import type { NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { copiesFlag } from '../../copies.ts'
 import { type CommandContext, ifGiven, integer, optional, repeated, toggle, type Values } from '../command.ts'
 import { duration } from '../flags/duration.ts'
@@ -53,17 +51,3 @@ export const publishFlags = {
   maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
 } as const
 export type PublishContext = CommandContext<typeof publishFlags> & { readonly isQuiet: boolean }
-
-/** Returns the dotfile names that a shared version may contain: the names allowed earlier, plus `--allow-hidden`. */
-export const allowedHidden = ({ allowHidden }: VersionFlags, state: NameState | undefined): readonly string[] => [
-  ...new Set([...settingsOf(state).hidden, ...allowHidden.map((name) => name.replace(/\/$/, ''))])
-]
-
-export const publishOptionsOf = (flags: VersionFlags, state: NameState | undefined): PublishOptions => ({
-  share: flags.share,
-  keep: flags.keep,
-  keepFor: flags.keepFor === undefined ? undefined : Math.ceil(flags.keepFor),
-  hidden: flags.allowHidden.length === 0 ? undefined : allowedHidden(flags, state),
-  replicationFactorMin: flags.copies?.[0],
-  replicationFactorMax: flags.copies?.[1]
-})

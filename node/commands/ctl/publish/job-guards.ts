@@ -23,7 +23,11 @@ export function requireSource ({ job }: CtlContext, source: string): void {
 }
 
 /** Says how the first run has changed `keep-for`, and warns if that setting does not suit the interval. */
-function explainRetention ({ job, flags, err, program }: Context, name: string, before: NameState | undefined): void {
+export function explainRetention (
+  { job, flags, err, program }: Context,
+  name: string,
+  before: NameState | undefined
+): void {
   if (job?.isFirst !== true) return
   const inherited = settingsOf(before).keepFor
   const keepFor = flags.keepFor ?? (inherited || defaultKeepFor)
@@ -50,10 +54,15 @@ function explainRetention ({ job, flags, err, program }: Context, name: string, 
  */
 export async function reportingStored<T> (
   context: Context,
-  { name, before, walk }: { readonly name: string, readonly before: NameState | undefined, readonly walk?: LocalWalk },
+  subject: () => {
+    readonly name: string,
+    readonly before: NameState | undefined,
+    readonly walk?: LocalWalk | undefined
+  },
   publishing: Promise<T>
 ): Promise<T> {
   function report (): void {
+    const { name, before, walk } = subject()
     explainRetention(context, name, before)
     try {
       walk?.requireUnmodified('the version')

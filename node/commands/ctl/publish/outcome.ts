@@ -30,7 +30,7 @@ export interface Outcome extends PublishResult {
   /** The files to name in the output. */
   readonly effects?: Effects
   /** Set if the version was created, but its upload reached too few machines. */
-  readonly uploadError?: Error
+  readonly uploadError?: Error | undefined
 }
 
 type Context = CtlContext & { readonly flags: VersionFlags, readonly isQuiet?: boolean }
@@ -54,8 +54,8 @@ export async function reportVersion (
   { version, changed, uploaded = { files: 0, bytes: 0 }, changes: all, effects = {}, uploadError }: Outcome,
   before: NameState | undefined
 ): Promise<void> {
-  const { client, flags, out, err, signal, isQuiet = false } = context
-  const [{ name, size, cid }, changes] = [version, all && await countChanges(all)]
+  const { client, out, err, signal, isQuiet = false } = context
+  const [{ name, size }, changes] = [version, all && await countChanges(all)]
   // The version exists by now, so a failure to find its address must not fail the command.
   const info = version.shared
     ? await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined)
@@ -88,6 +88,15 @@ export async function reportVersion (
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
   printNotes(context, [...address?.notes ?? [], ...staleAddressNotes(info, name)])
+  await checkCopies(context, { version, changed, uploadError })
+}
+
+/** Warns if a new version lacks copies, or with `--wait` waits for them. */
+export async function checkCopies (
+  context: Context,
+  { version, changed, uploadError }: Pick<Outcome, 'version' | 'changed' | 'uploadError'>
+): Promise<void> {
+  const [{ flags }, { name, cid }] = [context, version]
   if (await usesUploadToken(context, name)) {
     return await (flags.wait ? waitForVersion(context, version) : warnInAccount(context, version))
   }

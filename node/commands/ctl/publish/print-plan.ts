@@ -3,7 +3,7 @@ import { plural } from '../../../../src/base/encoding/counts.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import type { FolderPlan } from '../../../../src/features/folders/types.ts'
+import type { DetailedPlan } from '../../../../src/features/folders/types.ts'
 import { copyText } from '../../../client/merge-heads.ts'
 import { note } from '../../../client/notes.ts'
 import { optionOf } from '../../../folders/record/exclusions.ts'
@@ -18,7 +18,10 @@ import { printPaths } from './print-changes.ts'
 export function printSettings (
   context: CtlContext,
   { store, record, origin, content }: OpenFolder,
-  { merge, exclude, ignoreFile, allowPlaintext, dryRun }: FolderOptions,
+  { merge, exclude, ignoreFile, allowPlaintext, dryRun }: Pick<
+    FolderOptions,
+    'merge' | 'exclude' | 'ignoreFile' | 'allowPlaintext' | 'dryRun'
+  >,
   isQuiet: boolean
 ): void {
   if (origin === 'foreign') {
@@ -73,7 +76,7 @@ export function printRescue (
 /** Names the copies, the files that are not sent, and the excluded ones that stay public. */
 export function printMerge (
   context: CtlContext,
-  { copies, withheld, stillPublic, next }: FolderPlan,
+  { copies, withheld, stillPublic, next }: DetailedPlan,
   isDryRun: boolean
 ): void {
   note(context, ...copies.map((copy) => copyText(copy, isDryRun ? 'would be' : 'is now')))

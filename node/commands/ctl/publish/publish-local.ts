@@ -4,36 +4,28 @@ import { type Change, changePath } from '../../../../src/content/versions/change
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { note } from '../../../client/notes.ts'
-import { explainUnsupported } from '../../../client/send-version.ts'
 import { rootOf } from '../../../client/versions.ts'
+import { publishFolder } from '../../../folders/library/publish.ts'
 import { attributeWarnings } from '../../../folders/send/attributes.ts'
 import { keepUnchanged } from '../../../folders/send/kept-entries.ts'
-import { type OpenFolder, openFolder } from '../../../folders/send/open-folder.ts'
-import {
-  type PlannedPublish,
-  planPublish,
-  publishFolder,
-  requireAcceptable
-} from '../../../folders/send/publish-folder.ts'
-import { type FolderOptions, rememberWithoutName } from '../../../folders/send/settings.ts'
+import { type OpenFolder } from '../../../folders/send/open-folder.ts'
+import { type PlannedPublish } from '../../../folders/send/publish-folder.ts'
 import { isSite, siteNotes } from '../../../folders/send/site-checks.ts'
 import { quoted } from '../../invocation.ts'
 import { UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { exclusionsOfJob } from '../lookup/name-job.ts'
-import { readBefore, storedChanges } from './before.ts'
-import { decider, undecided } from './decisions.ts'
-import { allowedHidden, type PublishContext, publishOptionsOf } from './flags.ts'
+import { checkReadable, storedChanges } from './before.ts'
+import { decisionOptions, explainDecisions, undecided } from './decisions.ts'
+import { type PublishContext } from './flags.ts'
 import { reportingStored } from './job-guards.ts'
-import { orShortVersion, reportVersion } from './outcome.ts'
+import { orShortVersion, type Outcome, reportVersion } from './outcome.ts'
 import { printChanges, printEffects, printPaths } from './print-changes.ts'
 import { printMerge, printNewCidsWarning, printRescue, printSettings, warnOfOldVersions } from './print-plan.ts'
 
-async function preview (context: PublishContext, folder: OpenFolder): Promise<void> {
-  const { name, state, isReadable, local, content, totals, record, planOptions: { isFull } } = folder
-  // A first upload needs no CIDs, but reading the files shows whether it would succeed.
+async function preview (context: PublishContext, folder: OpenFolder, plan: PlannedPublish): Promise<void> {
+  const { name, state, local, content, totals, planOptions: { isFull } } = folder
   const { root, folderBlocks } = await local.hash()
-  const plan = await planPublish(context, folder, isReadable ? state : undefined)
   if (plan.merges && state?.conflicts.length) {
     note(context, `${plural(state.conflicts.length, 'conflict')} would be merged first.`)
   }
@@ -52,9 +44,6 @@ async function preview (context: PublishContext, folder: OpenFolder): Promise<vo
   }
   printMerge(context, plan, true)
   if (plan.rescue !== undefined) printRescue(context, plan.rescue, folder, true)
-  if (plan.decisions.length > 0) throw undecided(context, folder.path, plan.decisions, record)
-  await requireAcceptable(folder, plan)
-  note(context, 'This was a dry run, so nothing was published.')
 }
 
 /** Warns if a full upload has given unchanged content of a shared name new CIDs, or if that cannot be ruled out. */
@@ -81,49 +70,25 @@ function listRemoved (
   printPaths(context, paths, `${context.program} name diff ${quoted(name)}`)
 }
 
-export async function publishLocal (context: PublishContext, name: string, path: string): Promise<void> {
-  const { flags } = context
-  if (flags.maxSize !== undefined) {
-    throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
-  }
-  const before = await readBefore(context, name).catch(async (error: unknown) => {
-    if (!flags.dryRun) await rememberWithoutName(context, name, path, flags)
-    throw error
-  })
-  const options: FolderOptions = {
-    ...flags,
-    hidden: allowedHidden(flags, before.state),
-    ofJob: await exclusionsOfJob(context, name, path),
-    version: publishOptionsOf(flags, before.state)
-  }
-  const decide = decider(context, path)
-  const folder = await openFolder(context, path, before, options, decide)
-  const { walk, isReadable, encryption, attributes } = folder
+async function introduce (context: PublishContext, folder: OpenFolder): Promise<void> {
+  const [{ flags }, { name, state, record, attributes: { options } }] = [context, folder]
+  checkReadable(context, folder)
   if (isSite(name)) printNotes(context, await siteNotes(folder.content))
-  printSettings(context, folder, options, flags.quiet)
-  if (flags.dryRun) return await preview(context, folder)
-
-  if (
-    folder.record.merges === true && before.state
-    && (attributes.options.storesMode ?? attributes.options.storesMtime) !== undefined
-  ) {
+  printSettings(context, folder, flags, flags.quiet)
+  if (!flags.dryRun && record.merges === true && state && (options.storesMode ?? options.storesMtime) !== undefined) {
     note(context, 'With --merge, the new setting for modes or times applies only to new and changed files.')
   }
-  let applied = undefined as PlannedPublish | undefined
-  const sending = publishFolder(context, folder, {
-    decide,
-    onRescued: (rescue) => printRescue(context, rescue, folder, false),
-    onStored: (plan) => {
-      applied = plan
-      printMerge(context, plan, false)
-      if (folder.options.changeRecipients === true && (before.state !== undefined || !isReadable)) {
-        warnOfOldVersions(context, name, before.state, encryption?.keptHash)
-      }
-    }
-  })
-  const result = await reportingStored(context, { name, before: before.state, walk }, sending)
-    .catch(explainUnsupported).catch(orShortVersion(context, name))
-  const [state, isFull] = [isReadable && applied ? applied.state : before.state, applied?.edit === undefined]
+}
+
+/** `applied` is the plan that has led to the version. */
+async function report (
+  context: PublishContext,
+  folder: OpenFolder,
+  applied: PlannedPublish | undefined,
+  result: Outcome
+): Promise<void> {
+  const { name, walk, isReadable, attributes } = folder
+  const [state, isFull] = [isReadable && applied ? applied.state : folder.state, applied?.edit === undefined]
   // The files of a full upload can differ from those of the plan.
   const changes = !isReadable
     ? undefined
@@ -143,4 +108,40 @@ export async function publishLocal (context: PublishContext, name: string, path:
     state
   )
   walk.requireUnmodified('the version', 'Publish it again')
+}
+
+export async function publishLocal (context: PublishContext, name: string, path: string): Promise<void> {
+  const [{ client, flags }, source] = [context, { verb: 'publish', path } as const]
+  if (flags.maxSize !== undefined) {
+    throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
+  }
+  const seen: { folder?: OpenFolder, applied?: PlannedPublish, result?: Outcome } = {}
+  const publishing = publishFolder(client, path, {
+    ...flags,
+    ...decisionOptions(context, source),
+    name,
+    context,
+    ofJob: await exclusionsOfJob(context, name, path),
+    onOpened: async (folder) => await introduce(context, seen.folder = folder),
+    events: {
+      onPreview: async (folder, plan) => await preview(context, folder, plan),
+      onRescued: (rescue) => seen.folder && printRescue(context, rescue, seen.folder, false),
+      onStored: (plan) => {
+        const { options, state, isReadable, encryption } = seen.folder ?? {}
+        printMerge(context, seen.applied = plan, false)
+        if (options?.changeRecipients === true && (state !== undefined || isReadable === false)) {
+          warnOfOldVersions(context, name, state, encryption?.keptHash)
+        }
+      },
+      onSent: (result) => seen.result = result
+    }
+  }).catch(explainDecisions(context, source))
+  if (flags.dryRun) {
+    const plan = await publishing
+    if (plan.decisions.length > 0) throw undecided(context, source, plan)
+    return note(context, 'This was a dry run, so nothing was published.')
+  }
+  await reportingStored(context, () => ({ name, before: seen.folder?.state, walk: seen.folder?.walk }), publishing)
+    .catch(async (error: unknown) => seen.result = await orShortVersion(context, name)(error))
+  if (seen.folder && seen.result) await report(context, seen.folder, seen.applied, seen.result)
 }

@@ -16,15 +16,16 @@ import { reportingProgress } from '../../../client/job-progress.ts'
 import { jobOptions } from '../../../client/job-run.ts'
 import { sendVersion } from '../../../client/send-version.ts'
 import { blocksBelow } from '../../../client/stored-blocks.ts'
+import { publishOptionsOf } from '../../../client/version-options.ts'
 import { rootOf } from '../../../client/versions.ts'
-import type { Before } from '../../../folders/send/settings.ts'
+import { type Before, readBefore } from '../../../folders/send/settings.ts'
 import { isSite, storedSiteNotes } from '../../../folders/send/site-checks.ts'
 import { command, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { parseTarget } from '../ids.ts'
 import { asStored, isName } from '../lookup/resolve.ts'
-import { effectsOf, readBefore } from './before.ts'
-import { type PublishContext, publishFlags, publishOptionsOf } from './flags.ts'
+import { checkReadable, effectsOf } from './before.ts'
+import { type PublishContext, publishFlags } from './flags.ts'
 import { reportingStored, requireSource } from './job-guards.ts'
 import { orShortVersion, reportVersion } from './outcome.ts'
 import { printChanges } from './print-changes.ts'
@@ -95,13 +96,14 @@ async function publishPath (context: PublishContext, name: string, given: string
   if (flags.maxSize !== undefined && maxSize === undefined) {
     throw new UsageError('--max-size must be a size, such as 500MB')
   }
-  const before = await readBefore(context, name)
+  const before = await readBefore(context, name, flags.share)
+  checkReadable(context, before)
   refuseStoredSource(context, before.state)
   const settings = { storesMode: flags.preserveMode, storesMtime: flags.preserveMtime }
   const options = { ...publishOptionsOf(flags, before.state), ...jobOptions(context.job), ...settings, maxSize }
   if (flags.dryRun) return await previewPath(context, path, before, options)
   const sending = sendVersion(context, name, () => ({ kind: 'path', path }), options)
-  const result = await reportingStored(context, { name, before: before.state }, sending)
+  const result = await reportingStored(context, () => ({ name, before: before.state }), sending)
     .catch(orShortVersion(context, name))
   const effects = before.isReadable ? await effectsOf(context, before.state, result.version) : {}
   const { changes } = effects

@@ -1,7 +1,7 @@
 /** Merges the heads of a name. The result depends only on the name's versions, so all machines get the same one. */
-import { usersPrefix } from '../syntax.ts'
 import { headsOf, replaces, stateOf } from '../history.ts'
 import type { NameState, NameVersion } from '../names.ts'
+import { usersPrefix } from '../syntax.ts'
 import { type Entries, haveSameStoredBytes } from './nodes.ts'
 import { type Copy, type Merged, mergeFolders } from './three-way.ts'
 

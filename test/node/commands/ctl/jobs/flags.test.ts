@@ -4,9 +4,10 @@ import { parseFlags } from '../../../../../node/commands/cli/parse.ts'
 import { backup } from '../../../../../node/commands/ctl/backup/backup.ts'
 import { flagRules, intervalText, splitFlags } from '../../../../../node/commands/ctl/jobs/flags.ts'
 import { publish } from '../../../../../node/commands/ctl/publish/publish.ts'
+import { sync } from '../../../../../node/commands/ctl/sync/sync.ts'
 import { type JobKind, jobKinds } from '../../../../../src/features/jobs/types.ts'
 
-const flags = { publish: publish.flags ?? {}, backup: backup.flags ?? {} }
+const flags = { publish: publish.flags ?? {}, backup: backup.flags ?? {}, sync: sync.flags ?? {} }
 const valuesOf = (kind: JobKind, words: readonly string[]) => parseFlags(words, flags[kind]).values
 const split = (kind: JobKind, words: readonly string[]) => splitFlags(kind, flags[kind], valuesOf(kind, words))
 

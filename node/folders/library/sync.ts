@@ -1,0 +1,144 @@
+/** `syncFolder`, which `pinswarm sync` calls. */
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { CodedError } from '../../../src/base/error-codes.ts'
+import { shortList } from '../../../src/base/format-list.ts'
+import { parseName } from '../../../src/content/versions/syntax.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { isUnattended } from '../../client/job-run.ts'
+import { findName } from '../../client/send-version.ts'
+import { quoted } from '../../system/shell.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { fileError, realPathOf, statOf } from '../disk/files.ts'
+import { requireOutsideRecords } from '../receive/create.ts'
+import { sharedNames, withFolderLock } from '../record/synced-names.ts'
+import { Trash } from '../record/trash.ts'
+import { openFolder, subjectOf } from '../send/open-folder.ts'
+import { Scan } from '../send/scan.ts'
+import { needsRead, readBefore } from '../send/settings.ts'
+import { runSync, type Synced } from '../sync/sync-folder.ts'
+import { contextOf, deciderOf, folderOptionsOf } from './calls.ts'
+import { describePlan, emptyPlan } from './plans.ts'
+import type { FolderCluster, FolderResult, SendFolderOptions } from './types.ts'
+
+export interface SyncFolderOptions extends SendFolderOptions {
+  /** @default the name with which the folder has synced before */
+  readonly name?: string | undefined
+  /** The paths of the age key files of an encrypted name. The folder remembers these paths. */
+  readonly identity?: readonly string[] | undefined
+  /** Deletes everything in the trash first. @default false */
+  readonly emptyTrash?: boolean | undefined
+  /** Receives the details of the result. Without it, the call rejects if its version has too few copies. @internal */
+  readonly onSynced?: ((synced: Synced) => void) | undefined
+}
+
+export interface SyncFolderResult extends FolderResult {
+  /** The folder that keeps removed and replaced files for 30 days, and its content. */
+  readonly trash: { readonly path: string, readonly files: number, readonly bytes: number }
+}
+
+/** Returns the name that a folder syncs with. Throws if it has none, or several. */
+export async function rememberedName ({ program }: Pick<ClientContext, 'program'>, folder: string): Promise<string> {
+  const { merged, synced } = await sharedNames(folder)
+  const [name, ...others] = synced.length > 0 ? synced : merged
+  if (name !== undefined && others.length === 0) return name
+  const problem = name === undefined
+    ? existsSync(folder) ? 'has not been synced yet, or its disk is not mounted' : 'does not exist'
+    : `is shared under the names ${shortList([name, ...others])}`
+  throw new UsageError(`${folder} ${problem}. To choose a name, run: ${program} sync ${quoted(folder)} --name NAME`)
+}
+
+/** Creates a missing folder, if there is a name to fill it from. */
+async function createFolder (context: ClientContext, folder: string, name: string, isDryRun: boolean): Promise<void> {
+  if (isUnattended(context.job)) {
+    throw new UsageError(
+      `${folder} does not exist, or this server cannot access it, so nothing was synced. Mount its disk, or check its permissions. If it has moved, sync the new path with --every`
+    )
+  }
+  if (await findName(context, name) === undefined) {
+    throw new UsageError(
+      `neither the folder ${folder} nor the name ${JSON.stringify(name)} exists. Check both, or create the folder`
+    )
+  }
+  if (isDryRun) {
+    throw new UsageError(
+      `${folder} does not exist, so it would get all files of the name. To list them, create it first`
+    )
+  }
+  requireOutsideRecords(folder)
+  await mkdir(folder).catch((cause: unknown) => {
+    throw fileError('mkdir', folder, cause)
+  })
+}
+
+async function requireSyncable (context: ClientContext, name: string, share: boolean) {
+  const before = await readBefore(context, name, share)
+  if (!before.isReadable) throw new UsageError(`sync ${needsRead}`)
+  if (before.state?.current.shared !== true || share) return before
+  throw new CodedError(
+    `${
+      JSON.stringify(name)
+    } is public, so everything that this folder sends would be public too. To accept that, add --share`,
+    { errorCode: 'name_shared' }
+  )
+}
+
+/**
+ * Sends the changes of a local folder to a name, and receives those of everyone else, as `pinswarm sync` does.
+ *
+ * @example
+ * ```ts
+ * import { ClusterClient } from 'pinswarm/client'
+ * import { syncFolder } from 'pinswarm/node'
+ *
+ * const { incoming, problems } = await syncFolder(new ClusterClient(), './team', { name: 'team' })
+ * for (const { change, path } of incoming) console.log(change, path)
+ * for (const { path, reason } of problems) console.warn(`${path} has to wait: ${reason}`)
+ * ```
+ */
+export async function syncFolder (
+  cluster: FolderCluster,
+  folder: string,
+  options: SyncFolderOptions = {}
+): Promise<SyncFolderResult> {
+  const [context, decide] = [contextOf(cluster, options), deciderOf(options)]
+  const { identity = [], dryRun = false, emptyTrash = false, share = false, onSynced } = options
+  if (folder === '') throw new UsageError('the path is empty. To sync the current folder, use "."')
+  const name = options.name === undefined ? await rememberedName(context, folder) : parseName(options.name)
+  if (!existsSync(folder)) await createFolder(context, folder, name, dryRun)
+  const root = realPathOf(folder)
+  if (!statOf(root).isDirectory()) {
+    throw new UsageError(`${folder} is not a folder. To store a single file, use publish`)
+  }
+  return await withFolderLock(context, root, async () => {
+    const [trash, otherNames] = [new Trash(root), (await sharedNames(root)).synced.filter((each) => each !== name)]
+    if (!dryRun) await trash.purge(emptyTrash)
+    const synced = await runSync(context, {
+      decide,
+      dryRun,
+      open: async (waiting) => {
+        const [before, scan] = [await requireSyncable(context, name, share), new Scan(root, waiting)]
+        const sync = { identity, otherNames, scan, isNameGiven: options.name !== undefined }
+        // A restart has reported the same warnings before.
+        const reporting = waiting.size === 0 ? context : { ...context, err: () => {} }
+        const opened = await openFolder(reporting, folder, before, {
+          ...folderOptionsOf(options, before.state),
+          merge: true,
+          sync
+        }, decide)
+        if (waiting.size === 0) await options.onOpened?.(opened)
+        return { ...opened, scan }
+      }
+    })
+    const { plan, version, changed, waiting, uploadError } = synced
+    if (uploadError !== undefined && onSynced === undefined) throw uploadError
+    onSynced?.(synced)
+    return {
+      ...plan === undefined ? emptyPlan(subjectOf(synced.folder)) : describePlan(subjectOf(synced.folder), plan),
+      version,
+      changed,
+      problems: waiting,
+      trash: { path: trash.path, ...await trash.totals() }
+    }
+  })
+}

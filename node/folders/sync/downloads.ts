@@ -1,0 +1,165 @@
+/** Downloads the files of a sync. They get their paths in batches, each of which the record announces first. */
+import { rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { RemoteNode } from '../../../src/api/client/content.ts'
+import { mapConcurrently } from '../../../src/base/async/concurrently.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { errorCodeOf } from '../../../src/base/error-codes.ts'
+import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
+import type { NameVersion } from '../../../src/content/versions/names.ts'
+import type { ReceivedEntry } from '../../../src/features/folders/record.ts'
+import type { Incoming } from '../../../src/features/folders/types.ts'
+import { sourceOf, whileReading } from '../../client/content-source.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { storedPath, versionPin } from '../../client/named-pins.ts'
+import { nameReader, usesUploadToken } from '../../client/upload-token.ts'
+import type { Decrypt } from '../disk/encryption.ts'
+import { digesting, onDisk } from '../disk/files.ts'
+import { flushEntries } from '../disk/flush.ts'
+import { partialPathIn } from '../disk/partial.ts'
+import { digestOfLink } from '../disk/same-file.ts'
+import { restoreMetadata } from '../receive/create.ts'
+import { LocalChangeError, type LocalEntry } from '../receive/local-entry.ts'
+import { modeOf, writePartialFile, writePartialLink } from '../receive/partial-file.ts'
+import { decryptionFailureOf } from '../receive/undecryptable.ts'
+import type { LocalChanges } from './local-changes.ts'
+
+const concurrentFiles = 8
+/** The time in ms after which the downloaded files get their paths. An interruption loses at most this much work. */
+const batchTime = 10_000
+
+type Download = Incoming['downloads'][number]
+
+export interface DownloadOptions {
+  readonly changes: LocalChanges
+  readonly version: NameVersion
+  readonly decrypt: Decrypt | undefined
+  /** Returns true if the stored modes of the entries next to this one are not real. */
+  readonly hasWindowsModes: (storedAt: string) => Promise<boolean>
+}
+
+interface Fetched {
+  readonly download: Download
+  readonly partial: string
+  readonly entry: ReceivedEntry
+  readonly replaces: LocalEntry | undefined
+}
+
+/** Turns the errors that concern only one stored file into a reason to leave it for the next run. */
+function rethrow (cause: unknown): never {
+  const isOwn = decryptionFailureOf(cause) !== undefined
+    || ['content_unavailable', 'no_provider'].includes(errorCodeOf(cause) ?? '')
+  throw isOwn ? new LocalChangeError(errorText(cause), { cause }) : cause
+}
+
+/** Returns the downloads that have changed the folder. */
+export async function downloadFiles (
+  context: ClientContext,
+  downloads: readonly Download[],
+  { changes, version, decrypt, hasWindowsModes }: DownloadOptions
+): Promise<readonly Download[]> {
+  if (downloads.length === 0) return []
+  const pin = versionPin(version)
+  const reader = await usesUploadToken(context, version.name) ? nameReader(context.client, pin) : undefined
+  const source = sourceOf(context, reader)
+  const total = downloads.reduce((sum, { node }) => sum + (node instanceof StoredNode ? node.size : 0), 0)
+  const bar = context.progress?.(total, 'receiving')
+  const [partials, running, done] = [new Set<string>(), new Set<Promise<unknown>>(), [] as Download[]]
+  let received = 0
+
+  async function* counted (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of content) {
+      bar?.update(received += chunk.length)
+      yield chunk
+    }
+  }
+
+  /** Returns the digest. A disk without modes or times still gets the content. */
+  async function write (
+    node: RemoteNode,
+    { path, storedAt }: Download,
+    { partial, replaces }: Pick<Fetched, 'partial' | 'replaces'>,
+    signal: AbortSignal
+  ) {
+    if (node.kind === 'directory') throw new LocalChangeError('the stored folder has an invalid or repeated entry name')
+    const modes = {
+      stored: node.mode,
+      hasWindowsModes: node.mode !== undefined && await hasWindowsModes(storedAt),
+      replaces
+    }
+    let digest = node.kind === 'symlink' ? digestOfLink(node.target) : undefined
+    if (node.kind === 'symlink') await writePartialLink(partial, node.target)
+    else {
+      const content = digesting(
+        decrypt?.(counted(node.content), path) ?? counted(node.content),
+        (result) => digest = result
+      )
+      await writePartialFile(partial, content, { ...modes, flush: false, signal })
+    }
+    await restoreMetadata(partial, { mode: node.kind === 'file' ? modeOf(modes) : undefined, mtime: node.mtime }).catch(
+      () => {}
+    )
+    return digest
+  }
+
+  const fetch = async (download: Download, ended: AbortSignal): Promise<Fetched | undefined> =>
+    await changes.attempt(download.path, async () => {
+      const [{ path, storedAt }, cid] = [download, download.node.cid?.toString()]
+      const [partial, replaces] = [
+        partialPathIn(dirname(changes.pathOf(path))),
+        download.replaces ? changes.unchanged(path) : undefined
+      ]
+      partials.add(partial)
+      const digest = await whileReading(ended, async (signal) => {
+        const node = await source.node(reader === undefined ? cid ?? '' : `${storedPath(pin)}/${storedAt}`, {
+          signal,
+          timeout: 0
+        })
+        return await write(node, download, { partial, replaces }, signal)
+      }).catch(rethrow)
+      return { download, partial, replaces, entry: { path, isFolder: false, cid, digest } }
+    })
+
+  async function commit (batch: readonly Fetched[]): Promise<void> {
+    if (batch.length === 0) return
+    await flushEntries(batch.map(({ partial }) => partial))
+    await changes.save(batch.map(({ entry }) => entry))
+    for (const { download, partial, entry, replaces } of batch) {
+      // After a change of keys, every file has a new ciphertext.
+      if (decrypt !== undefined && replaces !== undefined && changes.base.get(entry.path)?.digest === entry.digest) {
+        changes.record(entry)
+      } else if (await changes.place(partial, entry, replaces)) {
+        partials.delete(partial)
+        done.push(download)
+      }
+    }
+  }
+
+  try {
+    await whileReading(context.signal, async (signal) => {
+      const tracked = async (download: Download) => {
+        const fetching = fetch(download, signal)
+        running.add(fetching)
+        return await fetching.finally(() => running.delete(fetching))
+      }
+      const batch: Fetched[] = []
+      let startedAt = performance.now()
+      for await (const outcome of mapConcurrently(downloads, concurrentFiles, tracked, 'completion')) {
+        if ('error' in outcome) {
+          await commit(batch)
+          throw outcome.error
+        }
+        if (outcome.value !== undefined) batch.push(outcome.value)
+        if (performance.now() - startedAt < batchTime) continue
+        await commit(batch.splice(0))
+        startedAt = performance.now()
+      }
+      await commit(batch)
+    })
+    return done
+  } finally {
+    bar?.clear()
+    await Promise.allSettled(running)
+    for (const partial of partials) await rm(onDisk(partial), { force: true }).catch(() => {})
+  }
+}

@@ -1,0 +1,178 @@
+/** Makes the changes of a sync in the local folder. A step that fails leaves its entry for the next run. */
+import { lstatSync, renameSync } from 'node:fs'
+import { chmod, rmdir } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
+import { isWithin, parentsOf, pathBelow, splitPath } from '../../../src/content/ipfs/dag/path-below.ts'
+import { isWindowsName } from '../../../src/content/ipfs/dag/portable-names.ts'
+import type { VersionMark } from '../../../src/content/versions/ancestry.ts'
+import type { PathMove } from '../../../src/content/versions/names.ts'
+import {
+  type BaseEntry,
+  type LastSync,
+  type ReceivedEntry,
+  successorEntry
+} from '../../../src/features/folders/record.ts'
+import { codeOf } from '../../system/files.ts'
+import { isSystemFile } from '../disk/default-exclusions.ts'
+import { FileError, onDisk } from '../disk/files.ts'
+import { flushEntries } from '../disk/flush.ts'
+import { listedNames } from '../disk/inspect.ts'
+import { dropsFinalDot, isDiskFailure, makeFolder, moveTo } from '../receive/create.ts'
+import { LocalChangeError, type LocalEntry, localEntryAt, replace, requireRealFolders } from '../receive/local-entry.ts'
+import type { RecordStore } from '../record/store.ts'
+import type { Trash } from '../record/trash.ts'
+import type { Scan } from '../send/scan.ts'
+import { obstacleOf } from './busy-files.ts'
+
+export interface Components {
+  readonly root: string
+  readonly store: RecordStore
+  readonly scan: Scan
+  readonly trash: Trash
+  /** The version that is received. */
+  readonly version: VersionMark
+  readonly signal: AbortSignal
+}
+
+export class LocalChanges {
+  readonly base: Map<string, BaseEntry>
+  readonly #components: Components
+  /** The paths that have lost their entry since the record was saved. */
+  readonly #vacated: string[] = []
+  /** The folders that could not be created. */
+  readonly #missingFolders = new Set<string>()
+
+  constructor (components: Components) {
+    this.#components = components
+    this.base = new Map(components.store.record.base)
+  }
+
+  pathOf (path: string): string {
+    return join(this.#components.root, path)
+  }
+
+  /** Saves the base, and announces the entries that get their paths next, so that an interruption misreads none of them. */
+  async save (entries: readonly ReceivedEntry[] = [], synced?: LastSync): Promise<void> {
+    const { store, version } = this.#components
+    // A removal that a power failure undoes would look like a new file.
+    await flushEntries(this.#vacated.splice(0).map((path) => this.pathOf(path)))
+    const receiving = entries.length === 0 ? undefined : { version, entries }
+    await store.save({ ...store.record, base: new Map(this.base), receiving, ...synced && { synced } })
+  }
+
+  /** Runs a step for an entry. Returns undefined if it fails for a reason that concerns only that entry. */
+  async attempt<T> (path: string, step: () => Promise<T>): Promise<T | undefined> {
+    const { root, scan, signal } = this.#components
+    signal.throwIfAborted()
+    if (this.#missingFolders.size > 0 && parentsOf(path).some((each) => this.#missingFolders.has(each))) {
+      return undefined
+    }
+    try {
+      requireRealFolders(root, dirname(this.pathOf(path)))
+      return await step()
+    } catch (error) {
+      signal.throwIfAborted()
+      const cause = error instanceof FileError ? error.cause : error
+      const isLocal = cause instanceof LocalChangeError
+        || (codeOf(cause) !== undefined && 'syscall' in (cause as object))
+      if (isDiskFailure(cause) || !(isLocal || codeOf(cause) === 'EEXIST')) throw error
+      const reason = codeOf(cause) === 'EEXIST' ? 'another entry is in its place' : obstacleOf(cause)
+      scan.waiting.set(path, reason)
+      return undefined
+    }
+  }
+
+  /** Returns a file or link, and throws LocalChangeError unless it is as the plan has seen it. */
+  unchanged (path: string): LocalEntry {
+    const local = localEntryAt(this.pathOf(path))
+    if (local !== undefined && this.#components.scan.isUnchanged(path, local.stats)) return local
+    throw new LocalChangeError('it changed during the sync')
+  }
+
+  /** Moves a file or link to the trash, and returns its path there. */
+  async takeAway (path: string): Promise<string | undefined> {
+    return await this.attempt(path, async () => {
+      const kept = await this.#components.trash.take(this.pathOf(path), () => void this.unchanged(path))
+      this.#forget(path)
+      return kept
+    })
+  }
+
+  /** Removes a folder, unless it has other entries than the system's own files. Returns true if it is gone. */
+  async removeFolder (path: string): Promise<boolean> {
+    return await this.attempt(path, async () => {
+      const folder = this.pathOf(path)
+      const isJunk = (name: string) =>
+        isSystemFile(name) && !this.base.has(pathBelow(path, name))
+        && lstatSync(onDisk(join(folder, name))).isFile()
+      const names = localEntryAt(folder)?.stats.isDirectory() === true ? listedNames(folder) : undefined
+      if (names?.every(isJunk) !== true) return false
+      for (const name of names) await this.#components.trash.take(join(folder, name))
+      await rmdir(onDisk(folder))
+      this.#forget(path)
+      return true
+    }) === true
+  }
+
+  /** Creates a folder. Its owner keeps the right to change it. Returns false if that fails. */
+  async addFolder (path: string, stored: number | undefined): Promise<boolean> {
+    const isCreated = await this.attempt(path, async () => {
+      const mode = isWindowsFolderMode(stored) ? undefined : stored
+      await this.#requireAllowed(path)
+      await makeFolder({ path: this.pathOf(path), existing: 'conflict' }, { mode })
+      if (mode !== undefined) await chmod(onDisk(this.pathOf(path)), mode & 0o1777 | 0o700).catch(() => {})
+      this.record({ path, isFolder: true })
+      return true
+    }) === true
+    if (!isCreated) this.#missingFolders.add(path)
+    return isCreated
+  }
+
+  /** Gives a complete file or link its path. Returns false if that fails. */
+  async place (source: string, entry: ReceivedEntry, replaces?: LocalEntry): Promise<boolean> {
+    const { path } = entry
+    return await this.attempt(path, async () => {
+      if (replaces !== undefined) await replace(replaces, source, this.#components.trash)
+      else {
+        await this.#requireAllowed(path)
+        await moveTo(source, { path: this.pathOf(path), existing: 'conflict' }, process.platform)
+      }
+      this.record(entry)
+      return true
+    }) === true
+  }
+
+  /** Changes the case of a name. Returns false if that fails. */
+  async respell ({ from, to }: PathMove): Promise<boolean> {
+    return await this.attempt(from, async () => {
+      const [old, now] = [this.pathOf(from), this.pathOf(to)]
+      if (listedNames(dirname(now))?.includes(basename(now)) !== false) return false
+      renameSync(onDisk(old), onDisk(now))
+      if (listedNames(dirname(now))?.includes(basename(now)) !== true) return false
+      for (const [path, entry] of [...this.base].filter(([each]) => isWithin(each, from))) {
+        this.#forget(path)
+        this.base.set(to + path.slice(from.length), entry)
+      }
+      return true
+    }) === true
+  }
+
+  record ({ path, ...entry }: ReceivedEntry): void {
+    this.base.set(path, successorEntry(this.base.get(path), { ...entry, version: this.#components.version }))
+  }
+
+  #forget (path: string): void {
+    this.base.delete(path)
+    this.#vacated.push(path)
+  }
+
+  /** Some systems would save such an entry under another name, which the next sync would take for a rename. */
+  async #requireAllowed (path: string): Promise<void> {
+    const [name, folder] = [splitPath(path)[1], dirname(this.pathOf(path))]
+    const isAllowed = process.platform === 'win32'
+      ? isWindowsName(name)
+      : !name.endsWith('.') || !await dropsFinalDot(folder)
+    if (!isAllowed) throw new LocalChangeError('this disk does not allow its name. Rename it on another computer')
+  }
+}
