@@ -209,7 +209,7 @@ const formatConflicted = ({ count, names }: NonNullable<Summary['conflicted']>):
   + names.map((name) => `  ${printable(quoted(name))}\n`).join('')
   + (count > names.length ? `and ${formatCount(count - names.length)} more\n` : '')
   + wrapped(
-    '"pinswarm name log NAME" shows the conflicts. "pinswarm publish --merge" merges them, and "pinswarm name rollback" chooses one version.'
+    '"pinswarm name log NAME" shows the conflicts. "pinswarm sync" merges them, and "pinswarm name rollback" chooses one version.'
   )
 
 function formatSummary (

@@ -6,7 +6,7 @@ import { shortList } from '../../../src/base/format-list.ts'
 import { parseName } from '../../../src/content/versions/syntax.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended } from '../../client/job-run.ts'
-import { findName } from '../../client/send-version.ts'
+import { hasFileList } from '../../client/remote-cluster.ts'
 import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { fileError, realPathOf, statOf } from '../disk/files.ts'
@@ -15,7 +15,7 @@ import { sharedNames, withFolderLock } from '../record/synced-names.ts'
 import { Trash } from '../record/trash.ts'
 import { openFolder, subjectOf } from '../send/open-folder.ts'
 import { Scan } from '../send/scan.ts'
-import { needsRead, readBefore } from '../send/settings.ts'
+import { type Before, needsRead, readBefore } from '../send/settings.ts'
 import { runSync, type Synced } from '../sync/sync-folder.ts'
 import { contextOf, deciderOf, folderOptionsOf } from './calls.ts'
 import { describePlan, emptyPlan } from './plans.ts'
@@ -48,19 +48,33 @@ export async function rememberedName ({ program }: Pick<ClientContext, 'program'
   throw new UsageError(`${folder} ${problem}. To choose a name, run: ${program} sync ${quoted(folder)} --name NAME`)
 }
 
+/** Reads the name. A machine that has just joined may not have received it yet. */
+async function readName (context: ClientContext, name: string, share: boolean): Promise<Before> {
+  const before = await readBefore(context, name, share)
+  if (before.state !== undefined || !before.isReadable) return before
+  // An upload token may not ask for that.
+  await hasFileList(context.client, context.signal).catch(() => context.signal.throwIfAborted())
+  return await readBefore(context, name, share)
+}
+
 /** Creates a missing folder, if there is a name to fill it from. */
-async function createFolder (context: ClientContext, folder: string, name: string, isDryRun: boolean): Promise<void> {
+async function createFolder (
+  context: ClientContext,
+  folder: string,
+  name: string,
+  { dryRun, share = false }: SyncFolderOptions
+): Promise<void> {
   if (isUnattended(context.job)) {
     throw new UsageError(
       `${folder} does not exist, or this server cannot access it, so nothing was synced. Mount its disk, or check its permissions. If it has moved, sync the new path with --every`
     )
   }
-  if (await findName(context, name) === undefined) {
+  if ((await requireSyncable(context, name, share)).state === undefined) {
     throw new UsageError(
       `neither the folder ${folder} nor the name ${JSON.stringify(name)} exists. Check both, or create the folder`
     )
   }
-  if (isDryRun) {
+  if (dryRun === true) {
     throw new UsageError(
       `${folder} does not exist, so it would get all files of the name. To list them, create it first`
     )
@@ -71,8 +85,8 @@ async function createFolder (context: ClientContext, folder: string, name: strin
   })
 }
 
-async function requireSyncable (context: ClientContext, name: string, share: boolean) {
-  const before = await readBefore(context, name, share)
+async function requireSyncable (context: ClientContext, name: string, share: boolean): Promise<Before> {
+  const before = await readName(context, name, share)
   if (!before.isReadable) throw new UsageError(`sync ${needsRead}`)
   if (before.state?.current.shared !== true || share) return before
   throw new CodedError(
@@ -105,7 +119,7 @@ export async function syncFolder (
   const { identity = [], dryRun = false, emptyTrash = false, share = false, onSynced } = options
   if (folder === '') throw new UsageError('the path is empty. To sync the current folder, use "."')
   const name = options.name === undefined ? await rememberedName(context, folder) : parseName(options.name)
-  if (!existsSync(folder)) await createFolder(context, folder, name, dryRun)
+  if (!existsSync(folder)) await createFolder(context, folder, name, options)
   const root = realPathOf(folder)
   if (!statOf(root).isDirectory()) {
     throw new UsageError(`${folder} is not a folder. To store a single file, use publish`)

@@ -200,8 +200,12 @@ export async function sendFolder (
   events: PublishEvents
 ): Promise<UploadResult & { readonly plan: PlannedPublish }> {
   const folder = { ...opened, record: await rememberOptions(context, opened) }
-  const { name, record, planOptions: { changesRecipients } } = folder
+  const { name, record, planOptions: { changesRecipients, sync } } = folder
   return await commitChange(folder.isReadable ? folder.state : undefined, async (found) => {
+    // A sync that sends nothing gets no refusal from the server.
+    if (sync && found && found.current.recipientsHash !== folder.options.recipientsHash) {
+      throw new UsageError('the encryption of the name was changed in the meantime, so nothing was synced. Try again')
+    }
     const merges = found !== undefined && record.merges === true && !changesRecipients
     const plan = await planPublish(context, folder, merges ? await withoutConflicts(context, found) : found)
     await events.decide(plan.decisions, subjectOf(folder), plan)

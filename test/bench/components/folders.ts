@@ -5,16 +5,17 @@
  */
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createPeerProcess } from '../../processes.ts'
 import { buildRelease, lastRelease, nodeFor } from '../../releases.ts'
 import { untilIdle } from '../process/proc.ts'
+import { writeSmallFiles } from './small-files.ts'
 
 const [files = 50_000] = process.argv.slice(2).map(Number)
-const [filesPerFolder, repeats] = [100, 11]
+const repeats = 11
 await using temporary = await mkdtempDisposable(join(tmpdir(), 'pinswarm-folders-'))
 const peer = await createPeerProcess({ name: 'one', secret: randomBytes(32).toString('hex'), ipfs: 'helia' })
 const clients = [await buildRelease(lastRelease), join(import.meta.dirname, '../../../dist/bin')]
@@ -43,13 +44,7 @@ async function measure (title: string, runs: number, argsOf: (client: number) =>
 }
 
 try {
-  for (const { home } of clients) {
-    for (let at = 0; at < files; at++) {
-      const parent = join(home, 'folder', `${Math.floor(at / filesPerFolder)}`)
-      if (at % filesPerFolder === 0) await mkdir(parent, { recursive: true })
-      await writeFile(join(parent, `${at}`), randomBytes(1000))
-    }
-  }
+  for (const { home } of clients) await writeSmallFiles(join(home, 'folder'), files)
   await peer.start()
   // The cache of `publish` distrusts files that have just changed.
   await sleep(60_000)

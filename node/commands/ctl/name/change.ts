@@ -78,7 +78,7 @@ export const set = command({
     if (state.conflicts.length > 0) {
       const remedy = state.current.shared
         ? 'Choose a version first'
-        : 'Merge them first, with any change to a path or with "publish --merge". Or choose a version'
+        : 'Merge them first, with any change to a path or with a sync. Or choose a version'
       throw new UsageError(
         `this would replace the conflicts of ${
           JSON.stringify(state.name)

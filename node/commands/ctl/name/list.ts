@@ -101,7 +101,7 @@ export const log = command({
 
 With a path, lists only the versions in which that file or folder was added, changed or removed.
 
-A conflict is a version that was published at the same time as the current one, through another machine. It is kept until an edit or \`publish --merge\` merges both, or a plain publish or a rollback replaces them.
+A conflict is a version that was published at the same time as the current one, through another machine. It is kept until an edit or \`sync\` merges both, or a plain publish or a rollback replaces them.
 
 With --backup, the list also has the removed versions that earlier snapshots hold.`,
   examples: [
@@ -128,7 +128,7 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     err(
       headsOf(state).some(({ shared }) => shared)
         ? `To resolve the conflict, run: ${rollback}${state.current.shared ? ' --share' : ''}\n`
-        : `The next edit or "publish --merge" merges the conflict. To keep only one version instead, run: ${rollback}\n`
+        : `The next edit or sync merges the conflict. To keep only one version instead, run: ${rollback}\n`
     )
   })
 })

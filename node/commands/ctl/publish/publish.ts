@@ -119,7 +119,7 @@ export const publish = command({
 
 The name becomes equal to the folder. If that removes or reverts files that this folder never had, such as those of \`name put\`, they are first kept in an unshared pin, NAME.rescued-DATE. An upload token keeps them in a name instead.
 
-With --merge, only the changes in this folder are sent, and other people's changes stay. If both have changed a file, both files are kept. The folder remembers the option. To receive the others' files, run \`get --update\`.
+With --merge, only the changes in this folder are sent, and other people's changes stay. If both have changed a file, both files are kept. The folder remembers the option. To also receive their changes, use \`sync\` instead.
 
 Every member of the cluster can read a version that is not encrypted. Encryption does not hide the names and sizes of files, and does not prove who wrote a file. With --encrypt-to, each file is encrypted on this computer, and an unchanged file is not stored again. The folder remembers the public keys, and its files are left out of plaintext uploads. Without a private key, the content is lost. \`keygen\` creates one.
 

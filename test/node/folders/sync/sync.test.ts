@@ -350,15 +350,11 @@ it('syncs an encrypted folder between two keys, which it remembers by their path
   expect([anna.files, ben.files]).toEqual([{ b: 'secret b' }, { b: 'secret b' }])
   expect((await family.files('photos', 0, '--ciphertext'))['b']).not.toContain('secret')
 
-  await anna.publish(
-    '--encrypt-to',
-    hers.recipient,
-    '--encrypt-to',
-    his.recipient,
-    '--encrypt-to',
-    (await newKey()).recipient,
-    '--change-recipients'
-  )
+  const more = [...keys.slice(2), '--encrypt-to', (await newKey()).recipient]
+  await anna.publish(...more, '--change-recipients')
+  await ben.write({ c: 'c' })
   expect(await ben.trySync()).toMatchObject(failure('is encrypted to other keys'))
+  expect(await ben.sync(...more)).toContain('Sent 1 change, and received 0')
   await anna.sync()
+  expect([anna.files, ben.files, ben.trash]).toEqual([{ b: 'secret b', c: 'c' }, anna.files, []])
 })

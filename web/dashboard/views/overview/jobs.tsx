@@ -1,4 +1,4 @@
-/** Shows the repeated publishes and backups of all servers, with their last successes. */
+/** Shows the repeated syncs, publishes and backups of all servers, with their last successes. */
 import type { JSX } from 'preact'
 import { intervalText, jobState, jobTitle, overdueFirst } from '../../../../src/api/overview/jobs.ts'
 import { machineName } from '../../../../src/cluster/members/machine-name.ts'
