@@ -35,8 +35,8 @@ const rows: ReadonlyArray<readonly [commands: string, advice: string]> = [
     "To bring back removed files, use 'pin restore'. For an earlier version of a name, use 'name rollback'. For a backup, use 'restore'"
   ],
   [
-    'sync, update, push, pull',
-    "To upload the changes of a folder, use 'publish'. To download them, use 'get --update'. Machines exchange their files by themselves"
+    'update, push, pull',
+    "To send and receive the changes of a folder, use 'sync'. To only send them, use 'publish', and to only receive them, 'get --update'"
   ],
   ['upgrade', 'To upgrade pinswarm, install the new release with npm, and restart the server. See docs/upgrade.md'],
   [

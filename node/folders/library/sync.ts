@@ -11,6 +11,7 @@ import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { fileError, realPathOf, statOf } from '../disk/files.ts'
 import { requireOutsideRecords } from '../receive/create.ts'
+import { RecordStore } from '../record/store.ts'
 import { sharedNames, withFolderLock } from '../record/synced-names.ts'
 import { Trash } from '../record/trash.ts'
 import { openFolder, subjectOf } from '../send/open-folder.ts'
@@ -37,15 +38,24 @@ export interface SyncFolderResult extends FolderResult {
   readonly trash: { readonly path: string, readonly files: number, readonly bytes: number }
 }
 
-/** Returns the name that a folder syncs with. Throws if it has none, or several. */
-export async function rememberedName ({ program }: Pick<ClientContext, 'program'>, folder: string): Promise<string> {
+/** Returns the name that a folder syncs with. Throws if it has none or several, or if its record may be planted. */
+export async function rememberedName (context: ClientContext, folder: string): Promise<string> {
   const { merged, synced } = await sharedNames(folder)
   const [name, ...others] = synced.length > 0 ? synced : merged
-  if (name !== undefined && others.length === 0) return name
+  if (name !== undefined && others.length === 0) {
+    if ((await RecordStore.open(context, { name, path: realPathOf(folder) })).origin !== 'foreign') return name
+    throw new UsageError(
+      `the record in ${folder} was not written in this folder on this computer. If the folder is meant to sync with the name ${
+        JSON.stringify(name)
+      }, give that with --name`
+    )
+  }
   const problem = name === undefined
     ? existsSync(folder) ? 'has not been synced yet, or its disk is not mounted' : 'does not exist'
     : `is shared under the names ${shortList([name, ...others])}`
-  throw new UsageError(`${folder} ${problem}. To choose a name, run: ${program} sync ${quoted(folder)} --name NAME`)
+  throw new UsageError(
+    `${folder} ${problem}. To choose a name, run: ${context.program} sync ${quoted(folder)} --name NAME`
+  )
 }
 
 /** Reads the name. A machine that has just joined may not have received it yet. */
@@ -132,7 +142,7 @@ export async function syncFolder (
       dryRun,
       open: async (waiting) => {
         const [before, scan] = [await requireSyncable(context, name, share), new Scan(root, waiting)]
-        const sync = { identity, otherNames, scan, isNameGiven: options.name !== undefined }
+        const sync = { identity, otherNames, scan }
         // A restart has reported the same warnings before.
         const reporting = waiting.size === 0 ? context : { ...context, err: () => {} }
         const opened = await openFolder(reporting, folder, before, {

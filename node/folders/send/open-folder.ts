@@ -113,13 +113,6 @@ export async function openFolder (
   const path = realPathOf(given)
   const store = await RecordStore.open(context, { name, path, state: isReadable ? state : undefined })
   const { record: stored, origin } = await recordOf(store, path, new FileCache(caches, name))
-  if (origin === 'foreign' && sync?.isNameGiven === false) {
-    throw new UsageError(
-      `the record in ${path} was not written in this folder on this computer. If the folder is meant to sync with the name ${
-        JSON.stringify(name)
-      }, give that with --name`
-    )
-  }
   const attributes = await resolveAttributes(context, options, state, isReadable, sync && stored.synced?.received)
   const merges = options.merge ?? stored.merges
   if (store.damage !== undefined) {
@@ -161,8 +154,7 @@ export async function openFolder (
     // A sync does not check the attributes of the ciphertexts that it caches.
     ...keys && { isSync: true }
   })
-  // A full upload reads every file, so the cache may serve its plan.
-  // A sync loads the cache only if something has changed.
+  // A full upload reads every file, so the cache may serve its plan. A sync loads it only if something has changed.
   if (sync === undefined && (!options.full || !(isMerge || dryRun))) await cache.load()
   // The cache of 0.6.0 is the only record of what a folder had.
   if (dryRun && (!store.hasBase || encryption !== undefined)) cache.freeze()

@@ -28,8 +28,6 @@ export interface SyncOptions {
   readonly identity: readonly string[]
   /** The other names with which the folder syncs. */
   readonly otherNames: readonly string[]
-  /** False if the name comes from the record of the folder. */
-  readonly isNameGiven: boolean
   readonly scan: Scan
 }
 

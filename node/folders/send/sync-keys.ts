@@ -1,10 +1,11 @@
 /** Finds the keys of an encrypted folder that syncs. It needs a private key, because it also receives files. */
 import { resolve } from 'node:path'
-import { type Decryption, hashRecipients } from '../../../src/content/encryption/cipher.ts'
+import { type Decryption } from '../../../src/content/encryption/cipher.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
 import { isEncrypted } from '../../../src/content/versions/recipients.ts'
 import type { FolderRecord } from '../../../src/features/folders/record.ts'
 import { UsageError } from '../../system/usage-error.ts'
+import { ownRecipients } from '../record/own-recipients.ts'
 
 export interface SyncKeys {
   readonly decryption: Decryption
@@ -13,10 +14,6 @@ export interface SyncKeys {
   /** The recipients that the user has given, or else those of the key files, unless the folder remembers others. */
   readonly encryptTo: readonly string[]
 }
-
-/** Returns the recipients of the current version if they are the user's own keys: all of them, or a single one. */
-export const ownRecipients = ({ current }: NameState, { recipients }: Decryption): readonly string[] | undefined =>
-  [recipients, ...recipients.map((each) => [each])].find((list) => hashRecipients(list) === current.recipientsHash)
 
 /** Returns undefined if the folder syncs as plaintext. */
 export async function syncKeysOf (

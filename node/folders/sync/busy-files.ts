@@ -30,6 +30,15 @@ function probe (path: string): string | undefined {
   }
 }
 
+/** Throws if Windows would refuse to replace a file, because another program has it open. */
+export function requireNotInUse (path: string): void {
+  try {
+    if (process.platform === 'win32') closeSync(openSync(path, 'r+'))
+  } catch (error) {
+    if (codeOf(error) === 'EBUSY') throw error
+  }
+}
+
 /** Lets the files wait that are being written, are locked, or cannot be read. It opens only those that will be read. */
 export async function holdBusyFiles (
   { content, cache, record, stamps, listing }: OpenFolder,

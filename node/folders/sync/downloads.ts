@@ -22,6 +22,7 @@ import { restoreMetadata } from '../receive/create.ts'
 import { LocalChangeError, type LocalEntry } from '../receive/local-entry.ts'
 import { modeOf, writePartialFile, writePartialLink } from '../receive/partial-file.ts'
 import { decryptionFailureOf } from '../receive/undecryptable.ts'
+import { requireNotInUse } from './busy-files.ts'
 import type { LocalChanges } from './local-changes.ts'
 
 const concurrentFiles = 8
@@ -109,6 +110,9 @@ export async function downloadFiles (
         partialPathIn(dirname(changes.pathOf(path))),
         download.replaces ? changes.unchanged(path) : undefined
       ]
+      // A file that cannot get its path would otherwise be downloaded in every run.
+      if (replaces === undefined) await changes.requireAllowed(path)
+      else requireNotInUse(replaces.path)
       partials.add(partial)
       const digest = await whileReading(ended, async (signal) => {
         const node = await source.node(reader === undefined ? cid ?? '' : `${storedPath(pin)}/${storedAt}`, {

@@ -3,7 +3,7 @@ import { lstatSync, renameSync } from 'node:fs'
 import { chmod, rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
-import { isWithin, parentsOf, pathBelow, splitPath } from '../../../src/content/ipfs/dag/path-below.ts'
+import { isWithin, parentsOf, pathBelow } from '../../../src/content/ipfs/dag/path-below.ts'
 import { isWindowsName } from '../../../src/content/ipfs/dag/portable-names.ts'
 import type { VersionMark } from '../../../src/content/versions/ancestry.ts'
 import type { PathMove } from '../../../src/content/versions/names.ts'
@@ -34,6 +34,8 @@ export interface Components {
   readonly version: VersionMark
   readonly signal: AbortSignal
 }
+
+const notAllowed = (): Error => new LocalChangeError('this disk does not allow its name. Rename it on another computer')
 
 export class LocalChanges {
   readonly base: Map<string, BaseEntry>
@@ -69,6 +71,8 @@ export class LocalChanges {
       return undefined
     }
     try {
+      // A backslash would lead out of the folder.
+      if (process.platform === 'win32' && !path.split('/').every(isWindowsName)) throw notAllowed()
       requireRealFolders(root, dirname(this.pathOf(path)))
       return await step()
     } catch (error) {
@@ -119,7 +123,7 @@ export class LocalChanges {
   async addFolder (path: string, stored: number | undefined): Promise<boolean> {
     const isCreated = await this.attempt(path, async () => {
       const mode = isWindowsFolderMode(stored) ? undefined : stored
-      await this.#requireAllowed(path)
+      await this.requireAllowed(path)
       await makeFolder({ path: this.pathOf(path), existing: 'conflict' }, { mode })
       if (mode !== undefined) await chmod(onDisk(this.pathOf(path)), mode & 0o1777 | 0o700).catch(() => {})
       this.record({ path, isFolder: true })
@@ -135,7 +139,7 @@ export class LocalChanges {
     return await this.attempt(path, async () => {
       if (replaces !== undefined) await replace(replaces, source, this.#components.trash)
       else {
-        await this.#requireAllowed(path)
+        await this.requireAllowed(path)
         await moveTo(source, { path: this.pathOf(path), existing: 'conflict' }, process.platform)
       }
       this.record(entry)
@@ -167,12 +171,9 @@ export class LocalChanges {
     this.#vacated.push(path)
   }
 
-  /** Some systems would save such an entry under another name, which the next sync would take for a rename. */
-  async #requireAllowed (path: string): Promise<void> {
-    const [name, folder] = [splitPath(path)[1], dirname(this.pathOf(path))]
-    const isAllowed = process.platform === 'win32'
-      ? isWindowsName(name)
-      : !name.endsWith('.') || !await dropsFinalDot(folder)
-    if (!isAllowed) throw new LocalChangeError('this disk does not allow its name. Rename it on another computer')
+  /** Throws if an entry cannot get this path. Some disks would change its name, which would look like a rename. */
+  async requireAllowed (path: string): Promise<void> {
+    lstatSync(onDisk(this.pathOf(path)), { throwIfNoEntry: false })
+    if (path.endsWith('.') && await dropsFinalDot(dirname(this.pathOf(path)))) throw notAllowed()
   }
 }

@@ -13,6 +13,7 @@ import { decisionOptions, explainDecisions, undecided } from '../publish/decisio
 import { publishFlags, sourceFlags, versionFlags } from '../publish/flags.ts'
 import { explainRetention } from '../publish/job-guards.ts'
 import { checkCopies } from '../publish/outcome.ts'
+import { printSettings } from '../publish/print-plan.ts'
 import { printSync } from './print-sync.ts'
 
 const { every, encryptTo, excludeBase, unexclude, confirm } = publishFlags
@@ -56,7 +57,9 @@ async function runOnce (context: CommandContext<typeof syncFlags>, path: string,
   const result = await syncFolder(client, path, {
     ...flags,
     ...decisionOptions(context, source),
+    name,
     context,
+    onOpened: (folder) => printSettings(context, folder, { ...flags, merge: true }, true),
     ofJob: await exclusionsOfJob(context, name, path),
     onSynced: (details) => synced = details
   }).catch(explainDecisions(context, source))

@@ -85,7 +85,9 @@ describe('the first run', () => {
     copyWithTimes(anna.folder, carl.folder)
     await anna.write({ a: 'new' })
     await anna.sync()
-    expect(await carl.trySync()).toMatchObject(failure('give that with --name'))
+    for (const flags of [[], ['--every', '1m']]) {
+      expect(await carl.trySync(flags)).toMatchObject(failure('give that with --name'))
+    }
     expect(await carl.trySync(['--name', 'photos'])).toMatchObject(failure('would move a to the trash'))
     await carl.sync('--name', 'photos', '--confirm', 'record')
     await carl.sync()
@@ -312,6 +314,15 @@ describe('a job', () => {
     reads.mockRestore()
     await syncAll(anna, ben)
     expect(ben.files).toEqual(anna.files)
+  })
+
+  it('does not download a file whose name the disk does not allow', async () => {
+    const { anna, ben } = await syncing({ a: 'a' })
+    await anna.put('n'.repeat(300), 'long')
+    const requests = await requestsOf(async () =>
+      expect(await ben.trySync([], true)).toMatchObject(failure('too long'))
+    )
+    expect(requests.filter((each) => each.startsWith('GET /ipfs/'))).toEqual([])
   })
 
   it('takes turns with a sync by hand', async () => {
