@@ -33,7 +33,11 @@ export function jobRunOf (environment: Environment): JobRun | undefined {
 export const isUnattended = (job: JobRun | undefined): boolean => job?.isFirst === false
 
 /** The `keep-for` that the first run of a job gives to a name that has none, in ms. */
-export const defaultKeepFor = 30 * 86_400_000
+const defaultKeepFor = 30 * 86_400_000
 
-export const jobOptions = (job: JobRun | undefined): PublishOptions =>
-  job === undefined ? {} : job.isFirst ? { defaultKeepFor } : { unattended: true }
+/** Returns that value for a job. A sync runs often, and must stay below the limit of versions. */
+export const keepForOf = ({ interval }: JobRun, isSync: boolean): number =>
+  isSync ? Math.min(defaultKeepFor, 720 * interval) : defaultKeepFor
+
+export const jobOptions = (job: JobRun | undefined, isSync = false): PublishOptions =>
+  job === undefined ? {} : job.isFirst ? { defaultKeepFor: keepForOf(job, isSync) } : { unattended: true }

@@ -9,7 +9,7 @@ import { versionId } from '../../src/content/versions/version-ids.ts'
 import { quoted } from '../system/shell.ts'
 import { UsageError } from '../system/usage-error.ts'
 import type { ClientContext } from './context.ts'
-import { jobOptions } from './job-run.ts'
+import { isUnattended, jobOptions } from './job-run.ts'
 import { note } from './notes.ts'
 import { findName, sendVersion } from './send-version.ts'
 import { rootOf } from './versions.ts'
@@ -37,7 +37,7 @@ export async function withoutConflicts (context: ClientContext, given: NameState
   const access: MergeAccess = {
     blocksOf: (version) => rootOf(context, version).blockGet,
     publish: async (openSource, options) =>
-      await sendVersion(context, name, openSource, { ...options, ...jobOptions(job) }),
+      await sendVersion(context, name, openSource, { ...options, ...isUnattended(job) && jobOptions(job) }),
     canStream: true
   }
   const state = await mergeConflicts(access, given, {

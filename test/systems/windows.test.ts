@@ -78,7 +78,7 @@ describe.runIf(has('wine', 'network'))(`Windows${needs('wine', 'network')}`, () 
     expect(await pc.attempt(['sync', 'one'])).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(
-        /3 entries wait for the next sync: edited.txt \(another program is using it\)/
+        /3 entries were not synced: edited.txt \(another program is using it\)/
       ) as string
     })
     expect(await pc.run(['cat', 'team/free.txt', 'team/edited.txt'])).toBe('newone/edited.txt')

@@ -1,5 +1,6 @@
 /** Converts the arguments of the exported functions to those of the modules that do the work. */
 import type { NameState } from '../../../src/content/versions/names.ts'
+import { parseName } from '../../../src/content/versions/syntax.ts'
 import { type Confirmable, confirmable, type Decision } from '../../../src/features/folders/types.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { allowedHidden, publishOptionsOf } from '../../client/version-options.ts'
@@ -20,36 +21,48 @@ export function contextOf (cluster: FolderCluster, options: FolderCallOptions): 
       for (const line of text.split('\n')) if (line !== '') onMessage?.(line)
     },
     progress: onProgress
-      && ((total, phase) => ({ update: (bytes) => onProgress({ phase, bytes, total }), clear: () => {} }))
+      && ((total, phase) => ({
+        update: (bytes) => onProgress({ phase, bytes: Math.min(bytes, total ?? bytes), total }),
+        clear: () => {}
+      }))
   }
+}
+
+/** A program without type checks may pass a single value. */
+export const listOf = <T extends string>(values: readonly T[] | T = []): readonly T[] =>
+  typeof values === 'string' ? [values] : values
+
+export function nameOf ({ name }: { readonly name?: unknown }): string {
+  if (typeof name !== 'string') throw new TypeError('the option "name" must be a string')
+  return parseName(name)
 }
 
 const isConfirmable = (kind: Decision['kind']): kind is Confirmable => confirmable.some((each) => each === kind)
 
 /** Returns the options for `openFolder`, without those that only a publish has. */
 export function folderOptionsOf (options: SendFolderOptions, state: NameState | undefined): FolderOptions {
-  const { share = false, allowHidden = [], exclude = [], ignoreFile = [], unexclude = [], encryptTo = [] } = options
+  const { share = false, allowHidden, exclude, ignoreFile, unexclude, encryptTo, confirm } = options
   const { keep, keepFor, copies, excludeBase, allowPlaintext, preserveMode, preserveMtime, ofJob } = options
   const settings = {
     share,
-    allowHidden,
+    allowHidden: listOf(allowHidden),
     keep,
     keepFor,
     copies: typeof copies === 'number' ? [copies, copies] as const : copies
   }
   return {
     share,
-    exclude,
-    ignoreFile,
+    exclude: listOf(exclude),
+    ignoreFile: listOf(ignoreFile),
     excludeBase,
-    unexclude,
-    encryptTo,
+    unexclude: listOf(unexclude),
+    encryptTo: listOf(encryptTo),
     allowPlaintext,
     preserveMode,
     preserveMtime,
     ofJob,
     dryRun: options.dryRun === true,
-    confirm: options.confirm?.filter(isConfirmable) ?? [],
+    confirm: listOf(confirm).filter(isConfirmable),
     hidden: allowedHidden(settings, state),
     version: publishOptionsOf(settings, state),
     merge: undefined,

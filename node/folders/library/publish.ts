@@ -1,5 +1,4 @@
 /** `publishFolder`, which `pinswarm publish` calls. */
-import { parseName } from '../../../src/content/versions/syntax.ts'
 import { explainUnsupported } from '../../client/send-version.ts'
 import { besideSync } from '../record/synced-names.ts'
 import { type OpenFolder, openFolder, subjectOf } from '../send/open-folder.ts'
@@ -11,7 +10,7 @@ import {
   sendFolder
 } from '../send/publish-folder.ts'
 import { readBefore, rememberWithoutName } from '../send/settings.ts'
-import { contextOf, deciderOf, folderOptionsOf } from './calls.ts'
+import { contextOf, deciderOf, folderOptionsOf, nameOf } from './calls.ts'
 import { describePlan } from './plans.ts'
 import type { FolderCluster, FolderResult, SendFolderOptions } from './types.ts'
 
@@ -46,7 +45,7 @@ export async function publishFolder (
   path: string,
   options: PublishFolderOptions
 ): Promise<FolderResult> {
-  const [context, name, decide] = [contextOf(cluster, options), parseName(options.name), deciderOf(options)]
+  const [context, name, decide] = [contextOf(cluster, options), nameOf(options), deciderOf(options)]
   const { merge, full = false, changeRecipients = false, dryRun = false, events } = options
   return await besideSync(context, path, async () => {
     const before = await readBefore(context, name, options.share).catch(async (error: unknown) => {

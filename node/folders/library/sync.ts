@@ -7,6 +7,7 @@ import { parseName } from '../../../src/content/versions/syntax.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended } from '../../client/job-run.ts'
 import { hasFileList } from '../../client/remote-cluster.ts'
+import { findName } from '../../client/send-version.ts'
 import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { fileError, realPathOf, statOf } from '../disk/files.ts'
@@ -18,7 +19,7 @@ import { openFolder, subjectOf } from '../send/open-folder.ts'
 import { Scan } from '../send/scan.ts'
 import { type Before, needsRead, readBefore } from '../send/settings.ts'
 import { runSync, type Synced } from '../sync/sync-folder.ts'
-import { contextOf, deciderOf, folderOptionsOf } from './calls.ts'
+import { contextOf, deciderOf, folderOptionsOf, listOf } from './calls.ts'
 import { describePlan, emptyPlan } from './plans.ts'
 import type { FolderCluster, FolderResult, SendFolderOptions } from './types.ts'
 
@@ -41,7 +42,10 @@ export interface SyncFolderResult extends FolderResult {
 /** Returns the name that a folder syncs with. Throws if it has none or several, or if its record may be planted. */
 export async function rememberedName (context: ClientContext, folder: string): Promise<string> {
   const { merged, synced } = await sharedNames(folder)
-  const [name, ...others] = synced.length > 0 ? synced : merged
+  const [known, existing] = [synced.length > 0 ? synced : merged, [] as string[]]
+  // The user may have removed a mistyped name.
+  for (const each of known.length > 1 ? known : []) if (await findName(context, each)) existing.push(each)
+  const [name, ...others] = existing.length > 0 ? existing : known
   if (name !== undefined && others.length === 0) {
     if ((await RecordStore.open(context, { name, path: realPathOf(folder) })).origin !== 'foreign') return name
     throw new UsageError(
@@ -52,7 +56,7 @@ export async function rememberedName (context: ClientContext, folder: string): P
   }
   const problem = name === undefined
     ? existsSync(folder) ? 'has not been synced yet, or its disk is not mounted' : 'does not exist'
-    : `is shared under the names ${shortList([name, ...others])}`
+    : `syncs with the names ${shortList([name, ...others])}`
   throw new UsageError(
     `${folder} ${problem}. To choose a name, run: ${context.program} sync ${quoted(folder)} --name NAME`
   )
@@ -137,20 +141,23 @@ export async function syncFolder (
   return await withFolderLock(context, root, async () => {
     const [trash, otherNames] = [new Trash(root), (await sharedNames(root)).synced.filter((each) => each !== name)]
     if (!dryRun) await trash.purge(emptyTrash)
+    let isOpened = false
     const synced = await runSync(context, {
+      root,
       decide,
       dryRun,
       open: async (waiting) => {
         const [before, scan] = [await requireSyncable(context, name, share), new Scan(root, waiting)]
-        const sync = { identity, otherNames, scan }
+        const sync = { identity: listOf(identity), otherNames, scan }
         // A restart has reported the same warnings before.
-        const reporting = waiting.size === 0 ? context : { ...context, err: () => {} }
+        const reporting = isOpened ? { ...context, err: () => {} } : context
         const opened = await openFolder(reporting, folder, before, {
           ...folderOptionsOf(options, before.state),
           merge: true,
           sync
         }, decide)
-        if (waiting.size === 0) await options.onOpened?.(opened)
+        if (!isOpened) await options.onOpened?.(opened)
+        isOpened = true
         return { ...opened, scan }
       }
     })

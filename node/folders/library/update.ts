@@ -1,7 +1,6 @@
 /** `updateFolder`, which `pinswarm get --update` calls. */
 import { basename, resolve } from 'node:path'
 import { nameNotFound } from '../../../src/content/versions/names.ts'
-import { parseName } from '../../../src/content/versions/syntax.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isEncrypted, storedPath, versionPin } from '../../client/named-pins.ts'
 import { findName } from '../../client/send-version.ts'
@@ -10,7 +9,7 @@ import { UsageError } from '../../system/usage-error.ts'
 import { updatedPath, updateInPlace, type UpdateRequest, type UpdateResult } from '../receive/update.ts'
 import type { UpdaterOptions } from '../receive/updater.ts'
 import { besideSync } from '../record/synced-names.ts'
-import { contextOf } from './calls.ts'
+import { contextOf, listOf, nameOf } from './calls.ts'
 import { emptyPlan, sortedByPath } from './plans.ts'
 import type { FolderCallOptions, FolderChange, FolderCluster, FolderResult } from './types.ts'
 
@@ -38,7 +37,7 @@ async function requestOf (
   options: UpdateFolderOptions
 ): Promise<UpdateRequest> {
   const { identity = [], overwrite = false, dryRun = false, emptyTrash = false } = options
-  const name = parseName(options.name)
+  const name = nameOf(options)
   const published = await findName(context, name)
   if (published === undefined) throw nameNotFound(name)
   const pin = { ...versionPin(published.current), published }
@@ -56,7 +55,9 @@ async function requestOf (
     dryRun,
     emptyTrash,
     timeout: undefined,
-    decryption: isEncrypted(pin) ? await (await import('../disk/encryption.ts')).decryptionWith(identity) : undefined
+    decryption: isEncrypted(pin)
+      ? await (await import('../disk/encryption.ts')).decryptionWith(listOf(identity))
+      : undefined
   }
 }
 

@@ -70,7 +70,7 @@ export class LocalContent {
 
   /** Returns false if the path is left out. It need not exist. */
   admits (relative: string, isFolder: boolean): boolean {
-    return this.#scan?.waiting.has(relative) !== true && this.#source.admits(relative, isFolder)
+    return this.#scan?.isWaiting(relative) !== true && this.#source.admits(relative, isFolder)
   }
 
   paths (): AsyncIterable<Found> {

@@ -28,7 +28,7 @@ import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
 import { requireShareable } from './site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from './source.ts'
-import { type SyncKeys, syncKeysOf } from './sync-keys.ts'
+import { requireKeysOutside, type SyncKeys, syncKeysOf } from './sync-keys.ts'
 
 export interface OpenFolder extends OpenSource, Before {
   readonly local: DiskTree
@@ -144,6 +144,7 @@ export async function openFolder (
   if (merges === true && content.kind === 'file') {
     throw new UsageError('--merge needs a folder. To add one file to a name, use "name put"')
   }
+  if (keys !== undefined) requireKeysOutside(keys, source)
   if (share) await requireShareable(name, content)
   content.encryption = encryption
 
@@ -179,7 +180,7 @@ export async function openFolder (
   const current = isReadable ? state?.current : undefined
   const request = {
     ...options.version,
-    ...jobOptions(job),
+    ...jobOptions(job, sync !== undefined),
     ...attributes.options,
     // A sync counts files instead, because removing one large file is an ordinary change.
     refuseShrink: !confirmed.has('shrink') && sync === undefined,

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import type { BigIntStats } from 'node:fs'
 import { join } from 'node:path'
+import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import { fileError, type Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
 import { stateOf } from './file-cache.ts'
@@ -12,7 +13,7 @@ export class Scan {
   readonly #root: string
   /** The state of each entry. That of a folder is empty. */
   readonly #states = new Map<string, string>()
-  /** The files that wait for the next run, with the reasons. */
+  /** The entries that wait for the next run, with the reasons. */
   readonly waiting: Map<string, string>
   /** The times of the files and links that have changed too recently for the cache. */
   readonly recent = new Map<string, { readonly mtime: number, readonly ctime: number }>()
@@ -33,6 +34,11 @@ export class Scan {
   /** Ends the first walk. Later walks do not see the entries that have been created since. */
   complete (): void {
     this.#isComplete = true
+  }
+
+  /** Returns true if an entry, or a folder above it, waits for the next run. */
+  isWaiting (relative: string): boolean {
+    return this.waiting.size > 0 && [relative, ...parentsOf(relative)].some((path) => this.waiting.has(path))
   }
 
   includes (relative: string): boolean {

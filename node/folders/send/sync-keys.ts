@@ -1,11 +1,14 @@
 /** Finds the keys of an encrypted folder that syncs. It needs a private key, because it also receives files. */
-import { resolve } from 'node:path'
+import { resolve, sep } from 'node:path'
 import { type Decryption } from '../../../src/content/encryption/cipher.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
 import { isEncrypted } from '../../../src/content/versions/recipients.ts'
 import type { FolderRecord } from '../../../src/features/folders/record.ts'
 import { UsageError } from '../../system/usage-error.ts'
+import { realPathOf } from '../disk/files.ts'
+import { relativeInside } from '../disk/patterns.ts'
 import { ownRecipients } from '../record/own-recipients.ts'
+import type { OpenSource } from './source.ts'
 
 export interface SyncKeys {
   readonly decryption: Decryption
@@ -25,7 +28,9 @@ export async function syncKeysOf (
   if (paths.length + encryptTo.length === 0 && record.recipients === undefined && !isEncrypted(state)) return undefined
   if (state !== undefined && !isEncrypted(state)) {
     throw new UsageError(
-      `${name} is not encrypted, but this folder is or would be, so nothing was synced. Check the name. To encrypt it, publish once with --encrypt-to and --change-recipients`
+      `${name} is not encrypted, but ${
+        identity.length + encryptTo.length > 0 ? 'a key was given' : 'this folder is'
+      }, so nothing was synced. Check the name. To encrypt it, publish once with --encrypt-to and --change-recipients`
     )
   }
   if (paths.length === 0) {
@@ -42,4 +47,12 @@ export async function syncKeysOf (
   }
   const own = state === undefined ? decryption.recipients : ownRecipients(state, decryption) ?? []
   return { decryption, identities: paths.map((path) => resolve(path)), encryptTo: known.length > 0 ? encryptTo : own }
+}
+
+/** Throws if a key file would be sent, because the other recipients could then read it. */
+export function requireKeysOutside ({ identities }: SyncKeys, { content, listing }: OpenSource): void {
+  const isSent = (path: string): boolean => listing.has(relativeInside(content.path, path)?.replaceAll(sep, '/') ?? '/')
+  const sent = identities.find((path) => isSent(realPathOf(path)))
+  if (sent === undefined) return
+  throw new UsageError(`the private key ${sent} would be synced too. Move it out of the folder, or use --exclude`)
 }

@@ -1,9 +1,11 @@
 /** Finds the files that a sync cannot read now, so that the others can go ahead. */
 import { closeSync, constants, openSync, readSync } from 'node:fs'
-import { relative, sep } from 'node:path'
+import { sep } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
 import { codeOf } from '../../system/files.ts'
 import { FileError, onDisk, reasonOf } from '../disk/files.ts'
+import { relativeInside } from '../disk/patterns.ts'
 import type { OpenFolder } from '../send/open-folder.ts'
 import { beingWritten, type Scan } from '../send/scan.ts'
 
@@ -59,9 +61,9 @@ export async function holdBusyFiles (
   }
 }
 
-/** Returns the path and the reason if one of the folder's files has caused an error while it was read. */
-export function busyFileOf (error: unknown, folder: OpenFolder): readonly [string, string] | undefined {
-  if (!(error instanceof FileError)) return error instanceof Error ? busyFileOf(error.cause, folder) : undefined
-  const path = relative(folder.content.path, error.path).replaceAll(sep, '/')
-  return folder.listing.get(path) === false ? [path, obstacleOf(error.cause)] : undefined
+/** Returns the path and the reason if an entry below `root` has caused an error while it was read. */
+export function busyEntryOf (error: unknown, root: string): readonly [string, string] | undefined {
+  if (!(error instanceof FileError)) return error instanceof Error ? busyEntryOf(error.cause, root) : undefined
+  const path = relativeInside(root, error.path)?.replaceAll(sep, '/')
+  return path && !path.split('/').some(isRecordFolder) ? [path, obstacleOf(error.cause)] : undefined
 }

@@ -13,11 +13,11 @@ import type { Decide, OpenFolder } from '../send/open-folder.ts'
 import { type PlannedPublish, planPublish, requireAcceptable, sendFolder } from '../send/publish-folder.ts'
 import type { Scan } from '../send/scan.ts'
 import { changesSettings } from '../send/unchanged.ts'
-import { busyFileOf, holdBusyFiles } from './busy-files.ts'
+import { busyEntryOf, holdBusyFiles } from './busy-files.ts'
 import { LocalChanges } from './local-changes.ts'
 import { receive } from './receive.ts'
 
-/** The number of times that a run starts again, because another file has changed while it was read. */
+/** The number of times that a run starts again, because another entry could not be read. */
 const maxRestarts = 10
 /** The maximum number of entries for which a record knows since when they wait. */
 const maxRemembered = 100
@@ -41,7 +41,9 @@ export interface Synced {
 }
 
 export interface SyncSteps {
-  /** Opens the folder without the given files. */
+  /** The real path of the folder. */
+  readonly root: string
+  /** Opens the folder without the given entries. */
   readonly open: (waiting: ReadonlyMap<string, string>) => Promise<OpenFolder & { readonly scan: Scan }>
   readonly decide: Decide
   readonly dryRun: boolean
@@ -116,19 +118,20 @@ async function apply (context: ClientContext, folder: Scanned, sent: Sent): Prom
   return { ...sent, folder, plan: { ...plan, incoming }, waiting: waitingOf(folder, plan) }
 }
 
-export async function runSync (context: ClientContext, { open, decide, dryRun }: SyncSteps): Promise<Synced> {
+export async function runSync (context: ClientContext, { root, open, decide, dryRun }: SyncSteps): Promise<Synced> {
   const busy = new Map<string, string>()
+  function restart (error: unknown): undefined {
+    const found = busyEntryOf(error, root)
+    if (found === undefined || busy.has(found[0]) || busy.size === maxRestarts) throw error
+    busy.set(...found)
+  }
   for (;;) {
-    const folder = await open(busy)
+    const folder = await open(busy).catch(restart)
+    if (folder === undefined) continue
     const unchanged = { folder, version: folder.state?.current, changed: false }
     if (isIdle(folder)) return { ...unchanged, plan: undefined, waiting: [] }
     await folder.cache.load()
     await holdBusyFiles(folder, folder.scan, context.signal)
-    const restart = (error: unknown): undefined => {
-      const found = busyFileOf(error, folder)
-      if (found === undefined || busy.size === maxRestarts) throw error
-      busy.set(...found)
-    }
     if (dryRun) {
       const plan = await planPublish(context, folder, folder.state).catch(restart)
       if (plan?.decisions.length === 0) await requireAcceptable(folder, plan)

@@ -130,7 +130,7 @@ export const emptyRecord = (name: string): FolderRecord => ({
 })
 
 /** The maximum number of earlier digests of a path. */
-export const maxEarlier = 16
+export const maxEarlier = 1000
 const shortDigest = (digest: string): string => digest.slice(-8)
 
 /** Returns the entry that follows `old` at its path. It keeps what is already known about the same content. */

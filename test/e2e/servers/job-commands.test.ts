@@ -263,6 +263,11 @@ test('a sync job takes over from a publish job, receives changes, and saves only
   await rm(key)
   expect(await pinswarm('jobs', 'run', 'studio')).toMatchObject(failure(key))
   await succeed('jobs', 'rm', 'studio')
+
+  await write({ 'often/a.txt': 'a' })
+  const { stderr } = await pinswarm('sync', join(home, 'often'), '--name', 'often', '--every', '1m')
+  expect([stderr.includes('keeps each version for 12 hours'), stderr.includes('warning')]).toEqual([true, false])
+  await succeed('jobs', 'rm', 'often')
 })
 
 test('a stopped server takes no job, but its jobs can be listed and removed', async () => {

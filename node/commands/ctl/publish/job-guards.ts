@@ -1,16 +1,18 @@
 /** The additional rules of a `publish` that runs as a job. The server enforces those about names and sharing again. */
 import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
-import { formatCount } from '../../../../src/base/encoding/counts.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState } from '../../../../src/content/versions/names.ts'
-import { defaultKeepFor } from '../../../client/job-run.ts'
+import { keepForOf } from '../../../client/job-run.ts'
 import { isShortUpload } from '../../../client/send-version.ts'
 import type { LocalWalk } from '../../../folders/disk/local-walk.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import type { VersionFlags } from './flags.ts'
+
+const [hour, day] = [3_600_000, 86_400_000]
 
 type Context = CtlContext & { readonly flags: VersionFlags }
 
@@ -22,20 +24,25 @@ export function requireSource ({ job }: CtlContext, source: string): void {
   )
 }
 
+const spanOf = (ms: number): string => ms % day === 0 ? plural(ms / day, 'day') : plural(Math.floor(ms / hour), 'hour')
+
 /** Says how the first run has changed `keep-for`, and warns if that setting does not suit the interval. */
 export function explainRetention (
   { job, flags, err, program }: Context,
   name: string,
-  before: NameState | undefined
+  before: NameState | undefined,
+  isSync = false
 ): void {
   if (job?.isFirst !== true) return
   const inherited = settingsOf(before).keepFor
-  const keepFor = flags.keepFor ?? (inherited || defaultKeepFor)
+  const keepFor = flags.keepFor ?? (inherited || keepForOf(job, isSync))
   const change = `${program} name set ${quoted(name)} --keep-for DURATION${flags.share ? ' --share' : ''}`
   const print = (line: string): void => err(`${printable(line)}\n`)
   if (flags.keepFor === undefined && inherited === 0) {
     print(
-      `${name} now keeps each version for 30 days, so that frequent runs do not push out its history. To change that, run: ${change}`
+      `${name} now keeps each version for ${
+        spanOf(keepFor)
+      }, so that frequent runs do not push out its history. To change that, run: ${change}`
     )
   }
   if (keepFor === 0) print(`warning: with --keep-for 0, frequent runs can push out the history of ${name}`)

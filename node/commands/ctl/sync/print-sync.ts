@@ -42,7 +42,7 @@ function summaryOf (
     return `${
       before === undefined
         ? `This would create the name ${name}, and send ${sent}`
-        : `This would send ${sent}, and receive ${received}`
+        : `This would send ${sent} and receive ${received}`
     }.`
   }
   const at = `version ${versionId(version, before?.versions)}${
@@ -50,7 +50,7 @@ function summaryOf (
   }`
   if (before === undefined) return `Created the name ${name} as ${at}.`
   if (outgoing.length + incoming.length + problems.length === 0) return `${name} is in sync at ${at}.`
-  return `Sent ${sent}, and received ${received}. ${name} is at ${at}.`
+  return `Sent ${sent} and received ${received}. ${name} is at ${at}.`
 }
 
 const changeJson = ({ change, path, from, isFolder }: FolderChange) => ({
@@ -84,7 +84,9 @@ export async function printSync (context: CtlContext, result: SyncFolderResult, 
   if (trash.files > 0) {
     note(
       context,
-      `The trash has ${plural(trash.files, 'file')} (${formatBytes(trash.bytes)}), each for 30 days: ${trash.path}`
+      `The trash contains ${plural(trash.files, 'file')} (${
+        formatBytes(trash.bytes)
+      }), which it keeps for 30 days: ${trash.path}`
     )
   }
 }

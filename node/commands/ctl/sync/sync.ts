@@ -47,7 +47,7 @@ function requireComplete (context: CommandContext<typeof syncFlags>, problems: r
       ? `${
         plural(stuck.length, 'entry has', 'entries have')
       } not been synced for more than an hour: ${listed}. Remove the cause, or use --exclude`
-      : `${plural(problems.length, 'entry waits', 'entries wait')} for the next sync: ${listed}`
+      : `${plural(problems.length, 'entry was', 'entries were')} not synced: ${listed}. The next run tries again`
   )
 }
 
@@ -67,7 +67,7 @@ async function runOnce (context: CommandContext<typeof syncFlags>, path: string,
   await printSync(context, result, { before: folder?.state, isDryRun: flags.dryRun })
   if (flags.dryRun && decisions.length > 0) throw undecided(context, source, result)
   if (flags.dryRun) note(context, 'This was a dry run, so nothing was changed.')
-  else explainRetention(context, name, folder?.state)
+  else explainRetention(context, name, folder?.state, true)
   requireComplete(context, problems)
   if (uploadError !== undefined && !flags.wait) throw uploadError
   if (version !== undefined && !flags.dryRun && (changed || flags.wait)) {

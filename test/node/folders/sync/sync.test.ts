@@ -1,9 +1,11 @@
 /** Uses `pinswarm sync` as two people would. */
+import { execFileSync } from 'node:child_process'
 import {
   appendFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   readlinkSync,
   statSync,
   symlinkSync,
@@ -81,6 +83,9 @@ describe('the first run', () => {
     const { family, anna } = await syncing({ a: 'a' })
     expect(await anna.trySync(['--name', 'fotos'])).toMatchObject(failure('syncs with photos'))
     await anna.sync()
+    await anna.sync('--name', 'fotos', '--confirm', 'join')
+    expect(await anna.trySync()).toMatchObject(failure('syncs with the names fotos, photos'))
+    await anna.succeed('name', 'rm', '--yes', 'fotos')
     const carl = await family.person()
     copyWithTimes(anna.folder, carl.folder)
     await anna.write({ a: 'new' })
@@ -135,7 +140,9 @@ describe('a change of someone else', () => {
     await anna.sync()
     const output = await ben.sync()
     expect(output).toContain('sent      added    b\nreceived  removed  old/a\nreceived  changed  c\n')
-    expect(output).toContain(`The trash has 3 files (6 B), each for 30 days: ${ben.folder}/.pinswarm/trash\n`)
+    expect(output).toContain(
+      `The trash contains 3 files (6 B), which it keeps for 30 days: ${ben.folder}/.pinswarm/trash\n`
+    )
     await anna.sync()
     expect([anna.files, ben.files, ben.trash]).toEqual([{ b: 'edited', c: 'new', d: 'd' }, anna.files, [
       'a',
@@ -291,7 +298,7 @@ describe('a job', () => {
     vi.restoreAllMocks()
     await anna.write({ a: 'new' })
     expect(await anna.trySync([], true)).toMatchObject(
-      failure('1 entry waits for the next sync: log (it is being written)')
+      failure('1 entry was not synced: log (it is being written)')
     )
     expect([await family.files(), family.listenToJobs()]).toEqual([
       { log: 'first', a: 'new' },
@@ -314,6 +321,19 @@ describe('a job', () => {
     reads.mockRestore()
     await syncAll(anna, ben)
     expect(ben.files).toEqual(anna.files)
+  })
+
+  it('lets an unreadable subfolder wait, and removes none of its files from the name', async () => {
+    const { anna, ben } = await syncing({ 'private/a': 'a', 'private/sub/b': 'b' })
+    await anna.write({ c: 'c', 'private/d': 'd' })
+    await anna.sync()
+    // Root can read every folder, but no user can read one whose path is too long.
+    const deep = `private/${`${'d'.repeat(200)}/`.repeat(21)}`
+    execFileSync('mkdir', ['-p', deep], { cwd: ben.folder })
+    onTestFinished(() => void execFileSync('rm', ['-r', 'private'], { cwd: ben.folder }))
+    expect(await ben.trySync([], true)).toMatchObject(failure('1 entry was not synced: private/ddd'))
+    expect(await anna.succeed('cat', 'photos/private/sub/b', 'photos/private/d')).toBe('bd')
+    expect(readFileSync(join(ben.folder, 'c'), 'utf8')).toBe('c')
   })
 
   it('does not download a file whose name the disk does not allow', async () => {
@@ -351,6 +371,9 @@ it('syncs an encrypted folder between two keys, which it remembers by their path
   const keys = ['--name', 'photos', '--encrypt-to', hers.recipient, '--encrypt-to', his.recipient]
   await anna.write({ a: 'secret a', b: 'secret b' })
   expect(await anna.trySync(keys)).toMatchObject(failure('Add --identity'))
+  await anna.write({ 'my/key': hers.identity })
+  expect(await anna.trySync([...keys, '-i', join(anna.folder, 'my/key')])).toMatchObject(failure('would be synced too'))
+  await anna.write({ my: null })
   await anna.sync(...keys, '-i', hers.file)
   await ben.write({ a: 'secret a' })
   expect(await ben.trySync(['--name', 'photos', '-i', his.file])).toMatchObject(failure('--encrypt-to'))
@@ -365,7 +388,7 @@ it('syncs an encrypted folder between two keys, which it remembers by their path
   await anna.publish(...more, '--change-recipients')
   await ben.write({ c: 'c' })
   expect(await ben.trySync()).toMatchObject(failure('is encrypted to other keys'))
-  expect(await ben.sync(...more)).toContain('Sent 1 change, and received 0')
+  expect(await ben.sync(...more)).toContain('Sent 1 change and received 0')
   await anna.sync()
   expect([anna.files, ben.files, ben.trash]).toEqual([{ b: 'secret b', c: 'c' }, anna.files, []])
 })
