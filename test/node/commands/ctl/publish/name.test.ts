@@ -60,12 +60,15 @@ it('names the machine that published a version, on a terminal and in JSON', asyn
   const { succeed, publish, peer } = await publisher()
   await publish({ a: 'one' })
   const { peerName } = await peer.id()
-  expect(JSON.parse(await succeed('--enc', 'json', 'name', 'log', 'docs'))).toMatchObject({ authorName: peerName })
+  expect(JSON.parse(await succeed('--enc', 'json', 'name', 'log', 'docs'))).toMatchObject({
+    authorName: peerName,
+    writer: peerName
+  })
   expect(await succeed('name', 'log', 'docs')).toMatch(/^VERSION +PUBLISHED +SIZE +STATE\n/)
   const { isTTY } = process.stdout
   process.stdout.isTTY = true
   const shown = await succeed('name', 'log', 'docs/a').finally(() => Object.assign(process.stdout, { isTTY }))
-  expect(shown).toMatch(new RegExp(` MACHINE +CHANGE\n.* 3 B +${peerName} +added\n$`))
+  expect(shown).toMatch(new RegExp(` BY +CHANGE\n.* 3 B +${peerName} +added\n$`))
 })
 
 it('shows conflicts, and reports when a publish replaces them', async () => {

@@ -192,7 +192,7 @@ it.each([['put', 'new'], ['mv', 'a', 'b'], ['rm', '--path', 'a', '--allow-shrink
     const { run, succeed, write, publishConflict, state, local } = await editor()
     await publishConflict()
     await write({ new: 'new' })
-    expect(await run('name', 'set', 'docs', '--keep', '5')).toMatchObject(failure('publish --merge'))
+    expect(await run('name', 'set', 'docs', '--keep', '5')).toMatchObject(failure('with a sync'))
     await succeed('name', 'put', 'docs', local('new'), '--dry-run')
     expect((await state())?.conflicts).toHaveLength(1)
     expect(await run('name', verb, 'docs', ...verb === 'put' ? args.map(local) : args))
