@@ -21,8 +21,16 @@ export const plaintextRefusal = (source: string, around: string): Error =>
   )
 
 /** Returns true if a folder has already been published to the name as plaintext. */
-export const publishesPlaintext = ({ hasBase, origin, record }: RecordStore): boolean =>
+const publishesPlaintext = ({ hasBase, origin, record }: RecordStore): boolean =>
   hasBase && origin !== 'foreign' && record.merges !== undefined && record.recipients === undefined
+
+/** Returns the encrypted folder that forbids a plaintext source, unless that source already publishes plaintext. */
+export const forbiddingFolder = async (
+  scope: PlaintextScope,
+  store: RecordStore,
+  allowPlaintext: boolean | undefined
+): Promise<string | undefined> =>
+  publishesPlaintext(store) && allowPlaintext !== false ? undefined : await scope.forbiddenBy()
 
 export interface ScopeOptions {
   /** The name that receives the files. It is empty for `add`. */
@@ -74,7 +82,7 @@ export class SourceScopes {
     const exclusions = await exclusionsOf(store, path)
     if (isEncrypted) return { exclusions, isExcludedAbove }
     const scope = new PlaintextScope(this.#paths, path, store.record, allowPlaintext)
-    const around = publishesPlaintext(store) && allowPlaintext !== false ? undefined : await scope.forbiddenBy()
+    const around = await forbiddingFolder(scope, store, allowPlaintext)
     if (around !== undefined) throw plaintextRefusal(path, around)
     this.#opened.push([store, scope])
     return { exclusions, isExcludedAbove, isEncrypted: scope.leavesOut }

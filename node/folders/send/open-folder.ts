@@ -19,7 +19,7 @@ import { isAbandoned } from '../disk/partial.ts'
 import { currentExclusions } from '../record/exclusions.ts'
 import { makeStateFolder, shortHash } from '../record/places.ts'
 import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
-import { plaintextRefusal, publishesPlaintext } from '../record/source-scope.ts'
+import { forbiddingFolder, plaintextRefusal } from '../record/source-scope.ts'
 import { RecordStore } from '../record/store.ts'
 import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
@@ -84,7 +84,7 @@ async function plaintextScope (
   { allowPlaintext, share }: FolderOptions
 ) {
   const scope = new PlaintextScope(new EncryptedPaths(context.environment), path, store.record, allowPlaintext)
-  const around = publishesPlaintext(store) && allowPlaintext !== false ? undefined : await scope.forbiddenBy()
+  const around = await forbiddingFolder(scope, store, allowPlaintext)
   if (around === undefined) return scope
   throw around === path ? encryptedElsewhere(store.record.name, share) : plaintextRefusal(path, around)
 }

@@ -123,6 +123,11 @@ async function requireBaseSettings (context: Context<PublishFlags>, name: string
   )
 }
 
+/** A private key that was given by mistake must not reach the disk, or the arguments of a process. */
+async function requirePublicKeys (encryptTo: readonly string[]): Promise<void> {
+  if (encryptTo.length > 0) await (await import('../../../folders/disk/encryption.ts')).encryptionTo(encryptTo)
+}
+
 /** Returns the absolute path of a local source. It keeps its links, so that the job follows one that is switched. */
 async function localSource (context: Context<PublishFlags>, { isOwn }: JobServer, name: string): Promise<string> {
   const { args: [source = ''], flags: { encryptTo } } = context
@@ -130,8 +135,7 @@ async function localSource (context: Context<PublishFlags>, { isOwn }: JobServer
     throw fileError('open', source, cause)
   })
   if (!isOwn) await requireBaseSettings(context, name, real)
-  // A private key that was given by mistake must not reach the disk, or the arguments of a process.
-  if (encryptTo.length > 0) await (await import('../../../folders/disk/encryption.ts')).encryptionTo(encryptTo)
+  await requirePublicKeys(encryptTo)
   // The system applies `..` after it has followed a link, and `resolve` before.
   return await realpath(resolve(source)).catch(() => undefined) === real ? resolve(source) : real
 }
@@ -179,9 +183,7 @@ export async function createSyncJob (
   const given = flags.identity.length > 0 ? flags.identity : remembered?.record.identities ?? []
   // A private key that was given by mistake must not reach the disk, or the arguments of a process.
   await decryptionOf({ identity: given })
-  if (flags.encryptTo.length > 0) {
-    await (await import('../../../folders/disk/encryption.ts')).encryptionTo(flags.encryptTo)
-  }
+  await requirePublicKeys(flags.encryptTo)
   const identity = given.map((file) => resolve(file))
   const words = splitFlags('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
   const notes = identity.map((file) =>
