@@ -1,6 +1,4 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
-import { rmSync } from 'node:fs'
-import { basename } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import type { PublishOptions } from '../../../src/content/versions/names.ts'
 import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
@@ -11,11 +9,9 @@ import { localAuthor } from '../../client/merge-heads.ts'
 import { note } from '../../client/notes.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { defaultExclusion, isExcludedByDefault } from '../disk/default-exclusions.ts'
 import { Exclusions } from '../disk/exclusions.ts'
-import { type Found, onDisk, realPathOf } from '../disk/files.ts'
-import { LocalWalk } from '../disk/local-walk.ts'
-import { isAbandoned } from '../disk/partial.ts'
+import { realPathOf } from '../disk/files.ts'
+import type { LocalWalk } from '../disk/local-walk.ts'
 import { currentExclusions } from '../record/exclusions.ts'
 import { makeStateFolder, shortHash } from '../record/places.ts'
 import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
@@ -24,10 +20,11 @@ import { RecordStore } from '../record/store.ts'
 import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
 import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './folder-encryption.ts'
+import { listSource } from './list-source.ts'
 import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
 import { requireShareable } from './site-checks.ts'
-import { checkSources, type OpenSource, openSource, walkPolicy } from './source.ts'
+import type { OpenSource } from './source.ts'
 import { requireKeysOutside, type SyncKeys, syncKeysOf } from './sync-keys.ts'
 
 export interface OpenFolder extends OpenSource, Before {
@@ -57,11 +54,6 @@ export type Decide = (decisions: readonly Decision[], subject: Subject, plan?: D
 /** The name and the recipients of a publish. */
 export type Subject = Pick<FolderRecord, 'name' | 'recipients'>
 export const subjectOf = ({ name, encryption }: OpenFolder): Subject => ({ name, recipients: encryption?.recipients })
-
-/** Deletes the temporary file of a download whose process has ended. */
-function removeAbandoned ({ path, kind }: Found): void {
-  if (kind !== 'directory' && isAbandoned(basename(path))) rmSync(onDisk(path), { force: true })
-}
 
 /** Reads the exclusions. A job repeats its arguments in each run, so they do not bring back one that the user has removed. */
 async function exclusionsOf (context: ClientContext, record: FolderRecord, source: string, options: FolderOptions) {
@@ -97,6 +89,24 @@ function cacheSource (path: string, walk: LocalWalk, { flags }: ResolvedAttribut
   const preserveMode = walk.lacksModes ? 'read-only' : cached(flags.preserveMode)
   return { path, preserveMode, preserveMtime: cached(flags.preserveMtime), isEncrypted: isEncrypted || undefined }
 }
+
+interface SyncSetting {
+  readonly scope: string
+  readonly keys: SyncKeys | undefined
+  readonly isEmpty: boolean
+  readonly isJob: boolean
+}
+
+/** Returns the fields of a record that a sync sets before it plans. */
+const syncFields = (
+  { base, merges, identities, synced }: FolderRecord,
+  { scope, keys, isEmpty, isJob }: SyncSetting
+) => ({
+  // An empty folder is filled, whatever the same path has had before.
+  base: merges !== true && isEmpty ? new Map() : base,
+  identities: isJob ? identities : keys?.identities,
+  synced: synced?.received?.scope === scope ? synced : synced && { ...synced, received: undefined }
+} satisfies Partial<FolderRecord>)
 
 /** Writes nothing but the folders for the cache and the records. `decide` is asked about doubtful ignore files. */
 export async function openFolder (
@@ -135,12 +145,13 @@ export async function openFolder (
     await decide(problems.map((each) => ({ kind: 'ignore-file', problem: each })), stored)
   }
 
-  const onTemporary = sync && (dryRun ? () => {} : removeAbandoned)
-  const walk = new LocalWalk(attributes.flags, { ...walkPolicy(options), onTemporary }, ownExclusions)
-  const applied = sync ? [defaultExclusion, ...exclusions] : exclusions
-  const source = await openSource(walk, given, { exclusions: applied, isEncrypted: scope?.leavesOut }, sync?.scan)
+  const { walk, source, applied, excluded } = await listSource(context, given, options, {
+    flags: attributes.flags,
+    exclusions,
+    ownExclusions,
+    isEncrypted: scope?.leavesOut
+  })
   const { content } = source
-  checkSources(context, walk, [source], { ...options, allowShrink: confirmed.has('shrink') || sync !== undefined })
   if (merges === true && content.kind === 'file') {
     throw new UsageError('--merge needs a folder. To add one file to a name, use "name put"')
   }
@@ -167,16 +178,9 @@ export async function openFolder (
     exclusions,
     unexcluded,
     plaintext: scope?.allowed ?? stored.plaintext,
-    ...sync && {
-      // An empty folder is filled, whatever the same path has had before.
-      base: stored.merges !== true && source.totals.files === 0 ? new Map() : stored.base,
-      identities: isUnattended(job) ? stored.identities : keys?.identities,
-      synced: stored.synced?.received?.scope === scopeHash
-        ? stored.synced
-        : stored.synced && { ...stored.synced, received: undefined }
-    }
+    ...sync
+      && syncFields(stored, { scope: scopeHash, keys, isEmpty: source.totals.files === 0, isJob: isUnattended(job) })
   }
-  const isOwnExclusion = sync ? (relative: string) => !isExcludedByDefault(relative) : () => true
   const current = isReadable ? state?.current : undefined
   const request = {
     ...options.version,
@@ -208,7 +212,7 @@ export async function openFolder (
       record,
       attributes: request,
       reusable: isFull && !isMerge ? undefined : current,
-      excluded: Array.from(walk.excluded.values(), ({ relative }) => relative).filter(isOwnExclusion),
+      excluded,
       isSync: sync !== undefined,
       decrypt: keys?.decryption.decrypt,
       blockGet: current && rootOf(context, current).blockGet
