@@ -55,7 +55,7 @@ const knownParent = ({ present }: Comparison, path: string): string =>
 
 /** Lists the files that have gone back to an earlier state, as after a restore from an older backup. */
 async function olderFiles (input: Comparison, stored: StoredView, { removed, replaced }: Losses) {
-  const { local, origin, present } = input
+  const { local, origin, present, moves } = input
   function isBackdated (path: string): boolean {
     const [now, before] = [local.statOf(path), present.get(path)]
     return now?.isMount === before?.isMount && (now?.mtime ?? Infinity) < (before?.changedAt ?? -Infinity)
@@ -63,6 +63,9 @@ async function olderFiles (input: Comparison, stored: StoredView, { removed, rep
   // Deleting a file gives its folder the current time. With a foreign record, each removal needs a decision anyway.
   const older = origin === 'foreign' ? [] : removed.filter((path) => isBackdated(knownParent(input, path)))
   for (const path of replaced.filter(isBackdated)) {
+    // A rename keeps the date of a file, but gives the folder that it leaves the current time.
+    const from = moves.get(path)
+    if (from !== undefined && !isBackdated(knownParent(input, from))) continue
     const [entry = { isFolder: false }, digest = ''] = [present.get(path), await local.digestOf(path)]
     const mayHaveHad = hadDigest(entry, digest) || entry.earlier?.length === maxEarlier
     if (mayHaveHad || await stored.hasHad(path)) older.push(path)

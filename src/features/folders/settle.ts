@@ -79,11 +79,13 @@ export async function withInterruptedPublish ({ record, state, open }: PlanInput
   if (sending === undefined || state === undefined) return rest
   const own = state.versions.find(({ request }) => request === sending.request)
   const [base, version] = [new Map<string, BaseEntry>(record.base), own ?? state.current]
+  // A moved file has kept its CID, and is not read again.
+  const digests = new Map(Array.from(record.base.values(), ({ cid, digest }) => [cid, digest]))
   for await (const { path, isFolder, cid, localCid } of storedEntries(open(version), sending.entries)) {
     const old = base.get(path)
     // Without that version, only a CID that was computed from the local bytes shows that the file has arrived.
     if ((own === undefined && cid !== localCid) || (old?.version?.number ?? -1) >= version.number) continue
-    base.set(path, successorEntry(old, { isFolder, cid, version: markOf(version) }))
+    base.set(path, successorEntry(old, { isFolder, cid, digest: digests.get(cid), version: markOf(version) }))
   }
   return { ...rest, base }
 }

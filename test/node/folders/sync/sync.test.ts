@@ -15,6 +15,7 @@ import { mkdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ReadLog } from '../../../../node/folders/disk/read-log.ts'
+import { RecordStore } from '../../../../node/folders/record/store.ts'
 import { RequestSender } from '../../../../src/api/client/requests/request-sender.ts'
 import { generateKey } from '../../../../src/content/encryption/age.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
@@ -172,6 +173,38 @@ describe('a change of someone else', () => {
     expect(requests.filter((each) => each.startsWith('GET /ipfs/'))).toEqual([])
     expect([anna.files, inodesOf(anna), anna.trash]).toEqual([ben.files, inodes, []])
     expect(readdirSync(anna.folder).sort()).toEqual(['.pinswarm', 'three', 'two', 'z'])
+  })
+
+  it('knows the bytes of an encrypted file whose move could not be recorded', async () => {
+    const { family, anna, ben } = await syncing({ first: 'text', stays: 'stays' }, { flags: ['-i', (await newKey()).file] })
+    await ben.move('first', 'second')
+    const saveRecord = Reflect.get(RecordStore.prototype, 'save')
+    const save = vi.spyOn(RecordStore.prototype, 'save').mockImplementation(
+      async function (this: RecordStore, ...args) {
+        if (args[1]?.isConfirmed === true) throw new Error('the disk is full')
+        await saveRecord.apply(this, args)
+      }
+    )
+    expect(await ben.trySync()).toMatchObject(failure('the version is stored'))
+    save.mockRestore()
+    await syncAll(ben, anna)
+    await anna.move('second', 'third')
+    await anna.sync()
+    const { current } = await family.state()
+    await syncAll(ben, ben)
+    expect([ben.files, (await family.state()).current]).toEqual([anna.files, current])
+  })
+
+  it('needs no decision if a renamed folder takes the place of a newer one', async () => {
+    const { anna, ben } = await syncing({ 'z/a': 'old', stays: 'stays' })
+    await anna.move('z', 'x')
+    await anna.sync()
+    await anna.write({ 'z/a': 'new' })
+    await anna.sync()
+    await anna.write({ z: null })
+    await anna.move('x', 'z')
+    await syncAll(anna, ben)
+    expect(ben.files).toEqual({ 'z/a': 'old', stays: 'stays' })
   })
 
   it('is merged after a partition, and a copy is named after its writer', async () => {
