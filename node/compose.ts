@@ -51,7 +51,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const prepared = {
       access: await prepareAccess(options, storage.store),
       rewards: prepareRewards(),
-      sharing: await prepareSharing(options.folder),
+      sharing: await prepareSharing(options),
       jobWatch: prepareJobWatch()
     }
     const hooks = {

@@ -30,6 +30,10 @@ export interface FeatureHooks {
   readonly jobHandlers: RpcHandlers
   /** Returns the names for which this server signs IPNS records, by address. */
   readonly ipnsAddresses: () => Readonly<Record<string, string>>
+  /** Returns true if this server has a gateway, a node on the public network, or an IPNS key. */
+  readonly isPublic: () => boolean
+  /** Returns true if this server has a job that writes versions. */
+  readonly hasPublishingJob: () => boolean
   /** Empties the gateway's cache, which may have erased content. */
   readonly onErased: () => void
   /** Returns the policy that decides which peers may receive allocations, or undefined if all peers may. */

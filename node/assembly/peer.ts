@@ -13,6 +13,7 @@ import { Recorder } from '../../src/features/alerts/recorder.ts'
 import { pinEditor } from '../../src/features/editing/pin-editor.ts'
 import { Replication } from '../../src/features/repair/replication.ts'
 import type { IpfsConnector } from '../../src/model/blocks/connector.ts'
+import type { ServerTrait } from '../../src/network/monitor/metric.ts'
 import { Bootstrap } from '../../src/network/transport/dial/bootstrap.ts'
 import { RaftConsensus } from '../../src/pinset/consensus/raft/raft-consensus.ts'
 import { HeadRelay } from '../../src/pinset/crdt-map/relay/head-relay.ts'
@@ -75,6 +76,10 @@ export async function createServerPeer (
     const sources = { pinset, connector: ipfs.connector, members: lanes.probes, reachesAll, clock: systemClock }
     return await isExternal(sources, ...args)
   }
+  const traits = (): readonly ServerTrait[] => [
+    ...featureHooks.isPublic() ? ['public'] as const : [],
+    ...featureHooks.hasPublishingJob() ? ['jobs'] as const : []
+  ]
   const peer: ClusterPeer<Replication> = new ClusterPeer(
     {
       transport: components.limitedTransport,
@@ -97,7 +102,7 @@ export async function createServerPeer (
       tracing,
       logger
     },
-    { ...peerOptions(config), ipnsAddresses: featureHooks.ipnsAddresses },
+    { ...peerOptions(config), ipnsAddresses: featureHooks.ipnsAddresses, traits },
     (parts) => new Replication(parts)
   )
   return { peer, recorder, headsOf: async (id) => (await headRelay?.request(id))?.current }

@@ -274,6 +274,8 @@ export interface PeerOptions {
    * @internal
    */
   readonly ipnsAddresses?: (() => PingValue['ipns']) | undefined
+  /** Returns the traits that depend on the features of this server. @internal */
+  readonly traits?: (() => PingValue['traits']) | undefined
   /**
    * If set, this peer is a light peer, which runs in a browser tab and which other peers do not rely on. If
    * `keepEverywhere` is true, the tab also stores content that is pinned everywhere, as long as it has space. If
@@ -306,7 +308,8 @@ const defaultPeerOptions = {
   connectSwarmsDelay: 30_000,
   informerTriggerInterval: 0,
   leastMetricTtl: (): number => 0,
-  ipnsAddresses: (): PingValue['ipns'] => undefined
+  ipnsAddresses: (): PingValue['ipns'] => undefined,
+  traits: (): PingValue['traits'] => undefined
 } as const satisfies Omit<
   PeerOptions,
   'peername' | 'tracker' | 'monitor' | 'lightPeer' | 'usedPinset' | 'replicationRepair'

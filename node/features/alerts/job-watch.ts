@@ -7,16 +7,21 @@ import type { Server } from '../../assembly/server.ts'
 import type { Feature } from '../feature.ts'
 
 export interface PreparedJobWatch {
-  readonly hooks: Pick<FeatureHooks, 'jobHandlers'>
+  readonly hooks: Pick<FeatureHooks, 'jobHandlers' | 'hasPublishingJob'>
   /** `jobs` must be loaded before this feature starts. */
   readonly attach: (server: Server, jobs: LocalJobs) => Feature & Pick<JobWatch, 'whyNotSafe'>
 }
 
 export function prepareJobWatch (): PreparedJobWatch {
   let started: JobWatch | undefined
+  let local: LocalJobs | undefined
   return {
-    hooks: { jobHandlers: jobHandlers(() => started) },
+    hooks: {
+      jobHandlers: jobHandlers(() => started),
+      hasPublishingJob: () => local?.list().some(({ kind }) => kind !== 'backup') === true
+    },
     attach: ({ peer, recorder: { history } }, jobs) => {
+      local = jobs
       const watch = new JobWatch({ ...peer.context, members: () => peer.members(), history, jobs })
       // An earlier call could be told that this server has no jobs, because they may not be loaded yet.
       const handlers = { start: async () => void (started = watch), stop: async () => void (started = undefined) }

@@ -46,6 +46,7 @@ export interface SharingComponents {
 export interface Sharing extends Feature {
   /** The blocks that the embedded store serves on the public IPFS network. */
   readonly publicBlocks: LocalBlocks | undefined
+  readonly listeners: () => PublicListeners
   readonly gateway: GatewayListener
   readonly links: PrivateLinks
   readonly ipns: Pick<IpnsAddresses, 'follows'>
@@ -142,6 +143,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
   }
   return {
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
+    listeners,
     gateway,
     links,
     ipns,

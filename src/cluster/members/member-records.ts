@@ -1,5 +1,6 @@
 /** Encodes the record that is stored for each known server, so that the list of members survives a restart. */
 import { maxTime } from '../../base/encoding/go/time.ts'
+import { type ServerTrait, traitsIn } from '../../network/monitor/metric.ts'
 
 export interface MemberRecord {
   readonly name: string
@@ -11,19 +12,24 @@ export interface MemberRecord {
   readonly isHolder: boolean
   /** True if an operator removed the peer. */
   readonly isRemoved?: boolean | undefined
+  /** The traits in its last ping. */
+  readonly traits?: readonly ServerTrait[] | undefined
 }
 
 /** Maximum length of a peer name, in UTF-16 code units. */
 export const maxName = 256
 
-export const encodeMember = ({ name, lastSeen, firstSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
+export const encodeMember = (
+  { name, lastSeen, firstSeen, isHolder, isRemoved, traits = [] }: MemberRecord
+): Uint8Array =>
   new TextEncoder().encode(
     JSON.stringify({
       name,
       seen: lastSeen,
       first: firstSeen,
       ...isHolder ? { holder: true } : {},
-      ...isRemoved === true ? { removed: true } : {}
+      ...isRemoved === true ? { removed: true } : {},
+      ...traits.length > 0 && { traits }
     })
   )
 
@@ -42,13 +48,14 @@ export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
     return undefined
   }
   if (typeof value !== 'object' || value === null) return undefined
-  const { name, seen, first, holder, removed } = value as Readonly<Record<string, unknown>>
+  const { name, seen, first, holder, removed, traits } = value as Readonly<Record<string, unknown>>
   if (typeof name !== 'string') return undefined
   return {
     name: name.slice(0, maxName),
     lastSeen: timeOf(seen),
     firstSeen: timeOf(first),
     isHolder: holder === true,
-    isRemoved: removed === true
+    isRemoved: removed === true,
+    ...traits !== undefined && { traits: traitsIn(traits) }
   }
 }

@@ -1,7 +1,7 @@
 /** Holds the known and the removed members, limits their number, and stores the servers among them. */
 import type { AbortOptions } from '../../base/component.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../base/store/store.ts'
-import type { Metric } from '../../network/monitor/metric.ts'
+import type { Metric, ServerTrait } from '../../network/monitor/metric.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
@@ -16,6 +16,8 @@ export interface KnownMember extends Member {
   readonly firstSeen?: number | undefined
   /** The ping from which the other fields were taken. */
   readonly ping?: Metric | undefined
+  /** The traits in its last ping. */
+  readonly traits?: readonly ServerTrait[] | undefined
   /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
   /** The value of `lastSeen` that was last written to the store, or 0 if none was written. */
@@ -56,6 +58,7 @@ export class MemberTable {
       || before.state !== member.state || before.host !== member.host
     const { lastSeen = 0 } = member
     const isSaved = !isChanged && before.isHolder === member.isHolder
+      && before.traits?.join() === member.traits?.join()
       && Math.abs(lastSeen - member.savedSeen) < saveInterval
     this.#known.set(key, isSaved ? member : { ...member, savedSeen: lastSeen })
     if (!isSaved && member.kind === 'server') {
@@ -149,6 +152,7 @@ export class MemberTable {
             lastSeen: record.lastSeen,
             firstSeen: record.firstSeen,
             isHolder: record.isHolder,
+            traits: record.traits,
             kind: 'server',
             state: 'awaited',
             since,

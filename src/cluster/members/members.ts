@@ -89,7 +89,7 @@ export class Members {
   }
 
   /** Lists the other trusted servers, online or not. Returns undefined until the stored members are loaded. */
-  otherServers (): readonly Member[] | undefined {
+  otherServers (): readonly KnownMember[] | undefined {
     return this.#isLoaded ? this.#trustedServers() : undefined
   }
 
@@ -225,6 +225,7 @@ export class Members {
         lastSeen: at,
         firstSeen: before?.lastSeen === undefined ? at : before.firstSeen,
         host: ping?.host,
+        traits: ping === undefined ? before?.traits : ping.traits,
         since: at,
         isHolder: before?.isHolder ?? false,
         savedSeen: before?.savedSeen ?? 0

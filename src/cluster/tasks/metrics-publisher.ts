@@ -255,6 +255,7 @@ export class MetricsPublisher {
       partial: this.#components.options.tracker?.share !== undefined,
       position: this.verifies ? positionOf(consensus) : undefined,
       ipns: this.#components.options.ipnsAddresses(),
+      traits: this.#components.options.traits(),
       lag: lag?.state,
       lagCause: lag?.cause
     }

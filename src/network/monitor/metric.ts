@@ -52,6 +52,21 @@ export interface LogPosition {
   readonly heads: readonly CID[]
 }
 
+/**
+ * What a server reports about itself, and the others remember while it is offline.
+ * - `withdraws`: it writes and applies withdrawals, as servers do since 0.8.0.
+ * - `public`: it has a gateway, a node on the public network, or an IPNS key.
+ * - `jobs`: it has a job that publishes or syncs.
+ * @internal
+ */
+export const serverTraits = ['withdraws', 'public', 'jobs'] as const
+/** @internal */
+export type ServerTrait = typeof serverTraits[number]
+
+/** Returns the known traits in a decoded value. @internal */
+export const traitsIn = (value: unknown): readonly ServerTrait[] =>
+  Array.isArray(value) ? serverTraits.filter((trait) => value.includes(trait)) : []
+
 /** The JSON value of a `ping` metric. Absent fields are unknown. */
 export interface PingValue {
   readonly peerName: string
@@ -93,4 +108,6 @@ export interface PingValue {
   readonly lagCause?: LagCause | undefined
   /** The published names for which the peer signs IPNS records, by address. */
   readonly ipns?: Readonly<Record<string, string>> | undefined
+  /** @internal */
+  readonly traits?: readonly ServerTrait[] | undefined
 }

@@ -8,7 +8,7 @@ import { isAmount, isObject } from '../../base/encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../../base/encoding/parse-address.ts'
 import { DecodeError } from '../../base/errors.ts'
 import { lagCauses, lagStates } from '../../model/log-progress.ts'
-import type { LogPosition, PingValue } from './metric.ts'
+import { type LogPosition, type PingValue, traitsIn } from './metric.ts'
 
 const maxPingLength = 256 * 1024
 const maxAddresses = 1024
@@ -48,7 +48,8 @@ export const encodePingValue = (
     position,
     lag,
     lagCause,
-    ipns = {}
+    ipns = {},
+    traits = []
   }: PingValue
 ): string =>
   stringifyGo({
@@ -68,7 +69,8 @@ export const encodePingValue = (
     ...(position === undefined ? {} : { position: { ...position, heads: position.heads.map(String) } }),
     ...(lag === undefined ? {} : { lag }),
     ...(lagCause === undefined ? {} : { lag_cause: lagCause }),
-    ...(Object.keys(ipns).length === 0 ? {} : { ipns: fittingAddresses(ipns) })
+    ...(Object.keys(ipns).length === 0 ? {} : { ipns: fittingAddresses(ipns) }),
+    ...(traits.length === 0 ? {} : { traits })
   })
 
 /**
@@ -87,7 +89,7 @@ export function decodePingValue (text: string): PingValue {
     ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
     : undefined
   const lagCause = lagCauses.find((each) => each === value['lag_cause'])
-  const ipns = parseIpnsAddresses(value['ipns'])
+  const [ipns, traits] = [parseIpnsAddresses(value['ipns']), traitsIn(value['traits'])]
   let ipfsAddresses: readonly Multiaddr[] | undefined
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
@@ -109,7 +111,8 @@ export function decodePingValue (text: string): PingValue {
     ...position && { position },
     ...lag && { lag },
     ...lagCause && { lagCause },
-    ...ipns && { ipns }
+    ...ipns && { ipns },
+    ...traits.length > 0 && { traits }
   }
 }
 

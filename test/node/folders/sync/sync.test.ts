@@ -176,7 +176,10 @@ describe('a change of someone else', () => {
   })
 
   it('knows the bytes of an encrypted file whose move could not be recorded', async () => {
-    const { family, anna, ben } = await syncing({ first: 'text', stays: 'stays' }, { flags: ['-i', (await newKey()).file] })
+    const { family, anna, ben } = await syncing(
+      { first: 'text', stays: 'stays' },
+      { flags: ['-i', (await newKey()).file] }
+    )
     await ben.move('first', 'second')
     const saveRecord = Reflect.get(RecordStore.prototype, 'save')
     const save = vi.spyOn(RecordStore.prototype, 'save').mockImplementation(
