@@ -60,12 +60,16 @@ async function olderFiles (input: Comparison, stored: StoredView, { removed, rep
     const [now, before] = [local.statOf(path), present.get(path)]
     return now?.isMount === before?.isMount && (now?.mtime ?? Infinity) < (before?.changedAt ?? -Infinity)
   }
+  // A rename keeps the date of a file or folder, but gives the folder that it leaves the current time.
+  const arrived = [...moves].flatMap(([path, from]) =>
+    isBackdated(knownParent(input, from)) ? [] : [path, ...parentsOf(path)]
+  )
+  const renamed = new Set([...new Set(arrived)].filter((path) => path !== '' && isBackdated(path)))
+  const isRestored = (path: string): boolean =>
+    isBackdated(path) && ![path, ...parentsOf(path)].some((each) => renamed.has(each))
   // Deleting a file gives its folder the current time. With a foreign record, each removal needs a decision anyway.
-  const older = origin === 'foreign' ? [] : removed.filter((path) => isBackdated(knownParent(input, path)))
-  for (const path of replaced.filter(isBackdated)) {
-    // A rename keeps the date of a file, but gives the folder that it leaves the current time.
-    const from = moves.get(path)
-    if (from !== undefined && !isBackdated(knownParent(input, from))) continue
+  const older = origin === 'foreign' ? [] : removed.filter((path) => isRestored(knownParent(input, path)))
+  for (const path of replaced.filter(isRestored)) {
     const [entry = { isFolder: false }, digest = ''] = [present.get(path), await local.digestOf(path)]
     const mayHaveHad = hadDigest(entry, digest) || entry.earlier?.length === maxEarlier
     if (mayHaveHad || await stored.hasHad(path)) older.push(path)

@@ -202,7 +202,7 @@ describe('a change of someone else', () => {
     const { anna, ben } = await syncing({ 'z/a': 'old', stays: 'stays' })
     await anna.move('z', 'x')
     await anna.sync()
-    await anna.write({ 'z/a': 'new' })
+    await anna.write({ 'z/a': 'new', 'z/b': 'removed' })
     await anna.sync()
     await anna.write({ z: null })
     await anna.move('x', 'z')
