@@ -30,6 +30,7 @@ import type { LightOptions } from './tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from './tracker/stateless.ts'
 import type { PinTracker } from './tracker/tracker.ts'
 import type { Member, StorageState } from './types.ts'
+import type { Withdrawals } from './withdrawals/withdrawals.ts'
 
 /** The dependencies that the peer passes to its consensus: hooks for pinset changes, and the monitor of live peers. */
 export interface ConsensusComponents {
@@ -358,6 +359,8 @@ export interface PeerContext {
   readonly lookup: PinLookup
   /** @internal */
   readonly scale: ClusterScale
+  /** @internal */
+  readonly withdrawals: Withdrawals
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

@@ -118,7 +118,7 @@ const withServers = [
 
 /** The simulations that are too slow for `npm test`, and the tests that plant bugs in the simulators. */
 const simulations = [
-  'chaos/content/{name*,links,packs,removal,revocation,store-faults}',
+  'chaos/content/{name*,links,packs,removal,revocation,store-faults,withdrawal}',
   'node/ipfs/packs/faults',
   'node/project/{pack,raft,replication}-builds',
   'src/cluster/members/large-cluster'

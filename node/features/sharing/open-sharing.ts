@@ -1,4 +1,6 @@
 /** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
+import { sharingApi } from '../../../src/api/definitions/sharing.ts'
+import { handle } from '../../../src/api/routes/handle.ts'
 import { linkRoutes } from '../../../src/api/routes/links.ts'
 import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
 import type { TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
@@ -10,6 +12,7 @@ import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
 import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
 import type { MemberList } from '../../../src/features/access/member-list.ts'
+import { unreachedServers } from '../../../src/features/editing/unreached.ts'
 import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
 import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
@@ -150,6 +153,10 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     tabHost: () => tabHost,
     routes: [
       ...sharingRoutes(info),
+      handle(sharingApi.unreached, async ({ request: { signal } }) => ({
+        servers: (await unreachedServers(peer.context, { signal })).servers
+          .map(({ name, mayServe, hasJobs }) => ({ name, may_serve: mayServe, has_jobs: hasJobs }))
+      })),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
       ...ipns.routes,
       ...linkRoutes(service)

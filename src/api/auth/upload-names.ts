@@ -95,8 +95,10 @@ export function uploadNames (names: Names, grant: Grant): Names {
       const state = await names.get(own(name), options)
       return state && { ...withoutWriters(state), versions: state.versions.map(withoutWriter) }
     },
-    remove: async (name, options) => (await names.remove(own(name), options)).map(withoutWriter),
-    unshare: async (name, options) => (await names.unshare(own(name), options)).map(withoutWriter),
+    remove: async (name, options) =>
+      (await names.remove(own(name), { ...options, isLimited: true })).map(withoutWriter),
+    unshare: async (name, options) =>
+      (await names.unshare(own(name), { ...options, isLimited: true })).map(withoutWriter),
     publish: async (given, source, options = {}) => {
       const name = own(given)
       const { signal, share, replaces, request, attempt, refuseShrink, size, preserveMode, preserveMtime } = options

@@ -44,5 +44,18 @@ export const sharingApi = define({
     summary: 'Get the address of share links, and what this peer makes public',
     description: 'To share a pin, set its metadata entry `pinswarm.share` to its own CID with `POST /pinset/edit`.',
     returns: 'the settings of this peer, with `announce` if it announces its public pins in the DHT'
+  }),
+  unreached: route('GET', '/sharing/unreached', ['read'], {
+    response: object({
+      servers: listOf(object({
+        name: text,
+        may_serve: boolean.about('it may have a gateway, a node on the public network, or an IPNS key'),
+        has_jobs: boolean.about('it has a job that publishes or syncs')
+      }))
+    })
+  }).about({
+    summary: 'List the servers that may not know of an unshare or a removal',
+    description: 'It first sends the withdrawals to the other trusted servers, and waits for up to 10 seconds.',
+    returns: 'up to 16 servers that have not confirmed, and that may serve content or have a job'
   })
 })

@@ -62,6 +62,9 @@ import { statelessTracker } from '../tracker/stateless.ts'
 import { usedPinsetHandlers } from '../used/handlers.ts'
 import { savedView, unallocatable } from '../used/partial-components.ts'
 import { UsedPinset } from '../used/used-pinset.ts'
+import { WithdrawalSet } from '../withdrawals/withdrawal-set.ts'
+import { type OtherServer, Withdrawals } from '../withdrawals/withdrawals.ts'
+import { type WithdrawnConsensus, withdrawnConsensus } from '../withdrawals/withdrawn-pinset.ts'
 import { peerEvents } from './peer-events.ts'
 import { peersetMonitor } from './peerset-monitor.ts'
 import type { ReplicationFactory, ReplicationService } from './replication-service.ts'
@@ -125,7 +128,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     { ...resolved, leastMetricTtl },
     hooks,
     handlers,
-    rest
+    { rest, servers: () => members.otherServers() ?? [] }
   )
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
@@ -245,7 +248,9 @@ export function assemblePeer<Replication extends ReplicationService> (
   metrics.verifies = replication !== undefined
   if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(leave))
   Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
-  if (options.lightPeer === undefined) Object.assign(handlers, usedPinsetHandlers(context, events, status))
+  if (options.lightPeer === undefined) {
+    Object.assign(handlers, usedPinsetHandlers(context, events, status), context.withdrawals.handlers)
+  }
 
   return {
     context,
@@ -266,6 +271,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     status,
     used,
     startables: [
+      { start: async () => await context.withdrawals.start(), stop: async () => {} },
       transport,
       connection,
       ...services.map((service) => typeof service === 'function' ? service(context) : service),
@@ -279,6 +285,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       // The editor starts after the consensus, but must also stop after it, because the last batch may remove pins.
       onStop(async () => await editor?.stop()),
       consensus,
+      onStop(async () => await context.withdrawals.stop()),
       ...heads === undefined ? [] : [heads],
       ...used === undefined ? [] : [used],
       ...metricSync === undefined ? [] : [metricSync, parting],
@@ -302,7 +309,7 @@ function createContext (
   options: ResolvedPeerOptions,
   peerHooks: PinsetHooks,
   local: RpcHandlers,
-  rest: () => Rest | undefined
+  { rest, servers }: { readonly rest: () => Rest | undefined, readonly servers: () => readonly OtherServer[] }
 ): {
   readonly context: PeerContext,
   readonly metrics: MetricsPublisher,
@@ -316,12 +323,16 @@ function createContext (
   const connector = peerConnector(tracing?.connector(components.connector) ?? components.connector)
   const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
   const isTab = options.lightPeer !== undefined
-  const made: { used?: UsedPinset } = {}
+  const records = new WithdrawalSet(store)
+  const made: { used?: UsedPinset, server?: WithdrawnConsensus } = {}
   const versions = new VersionIndex(() => made.used?.isFull === false)
   const hooks = versions.observe(peerHooks)
   const create = (given: PinsetHooks): Consensus => {
-    const crdt = components.consensus({ monitor: allMetrics, hooks: given })
-    if (!isTab || store === undefined || !isCrdt(crdt)) return crdt
+    const createWith = (each: PinsetHooks): Consensus => components.consensus({ monitor: allMetrics, hooks: each })
+    // A tab receives no lifts unless it asks for them, so it could take a public pin for a private one.
+    if (!isTab) return (made.server = withdrawnConsensus(records, given, createWith)).consensus
+    const crdt = createWith(given)
+    if (store === undefined || !isCrdt(crdt)) return crdt
     made.used = new UsedPinset({ store, crdt, hooks: given, clock, log, peer: () => context }, options.usedPinset ?? {})
     return made.used.consensus
   }
@@ -348,6 +359,8 @@ function createContext (
   const freshness = new Freshness(consensus, clock)
   if (used !== undefined) freshness.reportPartial(used)
   const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock, isTab, used })
+  const peer = { self, options, transport, consensus, freshness, monitor, scale, rpc, clock, log }
+  const withdrawals = new Withdrawals({ ...peer, records, servers, pinset: made.server })
   const metrics = new MetricsPublisher({
     self,
     options,
@@ -406,6 +419,7 @@ function createContext (
     identity,
     freshness,
     lookup,
+    withdrawals,
     scale,
     lag: () => freshness.lag,
     hasLostChanges: () => freshness.is('lost'),

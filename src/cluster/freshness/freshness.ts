@@ -25,6 +25,8 @@ export interface Contact {
   readonly servers: readonly PeerId[]
   /** Returns true if this peer knows other trusted servers, and is in contact with none of them. */
   readonly isCutOff: () => boolean
+  /** Returns true if it is not in contact with a trusted server that may write no withdrawals. */
+  readonly isOlderServerAway?: (() => boolean) | undefined
   /** Returns true if this server knows members, but no other trusted server. Its first connections then bring no news. */
   readonly isOnlyServer?: (() => boolean) | undefined
 }
@@ -77,12 +79,12 @@ export class Freshness {
 
   /** Returns true if the state applies. It serves reports and the sync itself. A guard asks for its purpose instead. */
   is (state: PinsetState): boolean {
-    const { stage, isCutOff, isOnlyServer } = this.#contact
+    const { stage, isCutOff, isOlderServerAway, isOnlyServer } = this.#contact
     const replay = this.#consensus.replay?.state ?? 'idle'
     const isCatchingUp = replay === 'running' && stage === 'heard'
     switch (state) {
       case 'current':
-        return pinsetStates.every((other) => other === 'current' || !this.is(other))
+        return pinsetStates.every((other) => other === 'current' || other === 'olderAway' || !this.is(other))
       case 'starting':
         return stage === state && isOnlyServer?.() !== true
       case 'asking':
@@ -101,6 +103,8 @@ export class Freshness {
         return this.#lag !== undefined
       case 'cutOff':
         return (stage === 'alone' || stage === 'heard') && isCutOff()
+      case 'olderAway':
+        return isOlderServerAway?.() === true
       case 'lost':
         return this.#hasLostChanges
       case 'partial':

@@ -4,7 +4,7 @@
  */
 
 /**
- * Several states can apply at once, and `current` applies if no other one does.
+ * Several states can apply at once, and `current` applies if no other one besides `olderAway` does.
  * - `receiving`: some known changes are still being fetched, as is normal in a busy cluster.
  * - `starting`: the first connections may still succeed.
  * - `asking`: the peer waits for the heads of a trusted peer.
@@ -15,6 +15,7 @@
  * - `gap`: for a minute, no connected peer has supplied a missing change.
  * - `heldGap`: such a gap keeps a replay from ending.
  * - `cutOff`: it knows other trusted servers, and is in contact with none of them.
+ * - `olderAway`: it is not in contact with a trusted server that may write no withdrawals.
  * - `lost`: its database has lost changes.
  * - `partial`: it is a tab that keeps only the pins that it uses, and has no history.
  * @internal
@@ -47,8 +48,6 @@ export const purposes = [
   'dropOrphans',
   /** Let the reconciler add copies. */
   'repair',
-  /** Do that for a shared pin, which writes its share mark again. */
-  'repairShared',
   /** Look up pins for other peers, or sign IPNS records. */
   'vouch',
   /** Report that the pinset is complete. The reconciler removes copies, and a drain completes, only then. */
@@ -80,20 +79,21 @@ const [yes, unheld, ask, soon, no, wait] = decisions
 /** One decision for each entry of `purposes`. A missing cell is a compile error. @internal */
 // dprint-ignore
 export const policy = {
-  //           read  add   publish revise rewrite expose withdraw remove collect release orphans repair shared vouch   report bill
-  current:    [yes,  yes,  yes,    yes,   yes,    yes,   yes,     yes,   yes,    yes,    yes,    yes,   yes,   yes,    yes,   yes],
-  receiving:  [yes,  yes,  soon,   soon,  yes,    soon,  yes,     yes,   yes,    yes,    soon,   no,    no,    yes,    no,    soon],
-  starting:   [yes,  wait, wait,   wait,  wait,   wait,  wait,    wait,  wait,   wait,   no,     no,    no,    wait,   no,    no],
-  asking:     [wait, wait, wait,   wait,  wait,   wait,  wait,    wait,  wait,   wait,   no,     no,    no,    wait,   no,    no],
-  listWait:   [yes,  yes,  wait,   wait,  yes,    wait,  yes,     yes,   yes,    wait,   no,     no,    no,    wait,   no,    no],
-  catchingUp: [wait, wait, wait,   wait,  wait,   wait,  yes,     wait,  wait,   wait,   no,     no,    no,    wait,   no,    no],
-  stalled:    [ask,  ask,  soon,   soon,  no,     no,    yes,     no,    yes,    no,     no,     no,    no,    no,     no,    no],
-  behind:     [yes,  yes,  soon,   soon,  yes,    no,    yes,     yes,   yes,    no,     no,     no,    no,    no,     no,    no],
-  gap:        [yes,  yes,  yes,    no,    yes,    no,    yes,     yes,   yes,    yes,    no,     yes,   yes,   yes,    no,    no],
-  heldGap:    [ask,  ask,  unheld, no,    unheld, no,    yes,     no,    yes,    no,     no,     yes,   yes,   unheld, no,    no],
-  cutOff:     [yes,  yes,  yes,    yes,   yes,    no,    yes,     yes,   yes,    yes,    no,     yes,   no,    yes,    yes,   no],
-  lost:       [yes,  yes,  yes,    no,    yes,    no,    yes,     yes,   yes,    no,     yes,    yes,   no,    no,     yes,   no],
-  partial:    [ask,  ask,  yes,    no,    ask,    ask,   yes,     ask,   yes,    yes,    no,     no,    no,    no,     no,    no]
+  //           read  add   publish revise rewrite expose  withdraw remove collect release orphans repair vouch   report bill
+  current:    [yes,  yes,  yes,    yes,   yes,    yes,    yes,     yes,   yes,    yes,    yes,    yes,   yes,    yes,   yes],
+  receiving:  [yes,  yes,  soon,   soon,  yes,    soon,   yes,     yes,   yes,    yes,    soon,   no,    yes,    no,    soon],
+  starting:   [yes,  wait, wait,   wait,  wait,   wait,   wait,    wait,  wait,   wait,   no,     no,    wait,   no,    no],
+  asking:     [wait, wait, wait,   wait,  wait,   wait,   wait,    wait,  wait,   wait,   no,     no,    wait,   no,    no],
+  listWait:   [yes,  yes,  wait,   wait,  yes,    wait,   yes,     yes,   yes,    wait,   no,     no,    wait,   no,    no],
+  catchingUp: [wait, wait, wait,   wait,  wait,   wait,   yes,     wait,  wait,   wait,   no,     no,    wait,   no,    no],
+  stalled:    [ask,  ask,  soon,   soon,  no,     no,     yes,     no,    yes,    no,     no,     no,    no,     no,    no],
+  behind:     [yes,  yes,  soon,   soon,  yes,    no,     yes,     yes,   yes,    no,     no,     no,    no,     no,    no],
+  gap:        [yes,  yes,  yes,    no,    yes,    yes,    yes,     yes,   yes,    yes,    no,     yes,   yes,    no,    no],
+  heldGap:    [ask,  ask,  unheld, no,    unheld, unheld, yes,     no,    yes,    no,     no,     yes,   unheld, no,    no],
+  cutOff:     [yes,  yes,  yes,    yes,   yes,    yes,    yes,     yes,   yes,    yes,    no,     yes,   yes,    yes,   no],
+  olderAway:  [yes,  yes,  yes,    yes,   yes,    no,     yes,     yes,   yes,    yes,    yes,    yes,   yes,    yes,   yes],
+  lost:       [yes,  yes,  yes,    no,    yes,    yes,    yes,     yes,   yes,    no,     yes,    yes,   no,     yes,   no],
+  partial:    [ask,  ask,  yes,    no,    ask,    ask,    yes,     ask,   yes,    yes,    no,     no,    no,     no,    no]
 } as const satisfies Record<string, Cells<typeof purposes>>
 
 /** @internal */

@@ -13,10 +13,10 @@ import { decodeBroadcast } from '../../pinset/crdt/broadcast.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError, isRefusal } from '../errors.ts'
 import type { Members } from './members.ts'
-import { isOnline, isTab, profileOf } from './peer-profile.ts'
+import { isConnected, isOnline, isTab, profileOf } from './peer-profile.ts'
 
 interface Components
-  extends Pick<PeerContext, 'options' | 'transport' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'>
+  extends Pick<PeerContext, 'options' | 'transport' | 'freshness' | 'monitor' | 'withdrawals' | 'rpc' | 'clock' | 'log'>
 {
   readonly consensus: CrdtConsensus
   readonly members: Pick<Members, 'otherServers' | 'all'>
@@ -100,7 +100,12 @@ export class HeadsQuery implements Startable {
   async stop (): Promise<void> {
     for (const undo of this.#undo.splice(0)) undo?.()
     await this.#tasks.stop()
-    this.#components.freshness.reportContact({ stage: 'alone', servers: [], isCutOff: this.#isCutOff })
+    this.#components.freshness.reportContact({
+      stage: 'alone',
+      servers: [],
+      isCutOff: this.#isCutOff,
+      isOlderServerAway: this.#isOlderServerAway
+    })
   }
 
   /** Called when the first attempt to dial the known peers has ended. */
@@ -134,6 +139,14 @@ export class HeadsQuery implements Startable {
     if (this.#serverHeardAt === undefined) return true
     return Math.abs(clock.now() - this.#serverHeardAt) > pingTime
       && others?.some(({ id }) => isOnline(monitor, id) && trust.policy?.holds(id) !== true) !== true
+  }
+
+  /** A server that has just connected counts before its ping has arrived, unless the connection may be dead. */
+  readonly #isOlderServerAway = (): boolean => {
+    const { members, monitor, transport } = this.#components
+    const older = members.otherServers()?.filter(({ traits }) => traits?.includes('withdraws') !== true)
+    if (older?.length === 0) return false
+    return this.#isCutOff() || older?.some(({ id }) => !isOnline(monitor, id) && !isConnected(transport, id)) === true
   }
 
   readonly #isOnlyServer = (): boolean => {
@@ -172,6 +185,7 @@ export class HeadsQuery implements Startable {
     try {
       const heads = await timedCall(this.#components, peer, 'Replication.Heads', {}, abort)
       query.isServer = true
+      await this.#components.withdrawals.pull(peer, abort)
       await this.#received(heads, peer, true)
     } catch (error) {
       if (!isRefusal(error)) throw error
@@ -225,6 +239,7 @@ export class HeadsQuery implements Startable {
       stage: this.#hasHeard ? 'heard' : unheard,
       servers: queries.filter(({ isServer }) => isServer).map(({ peer }) => peer),
       isCutOff: this.#isCutOff,
+      isOlderServerAway: this.#isOlderServerAway,
       isOnlyServer: this.#isOnlyServer
     })
   }

@@ -14,17 +14,26 @@ const chunkSize = 500
 /** Chunks overlap, because each one waits for its CRDT batch to be committed. */
 const concurrentChunks = 4
 
+/** Rejects if the other peers would not accept the changes of this one. */
+export async function requireWriter (
+  { options, requireTrust }: EditorContext,
+  { signal }: AbortOptions
+): Promise<void> {
+  if (options.followerMode) throw new FollowerModeError()
+  await requireTrust({ signal })
+}
+
 /**
  * Rejects if this peer cannot write, or if the state of its pinset does not permit the purpose. Otherwise waits until
  * the pinset has every acknowledged change.
  */
 export async function catchUp (
-  { options, consensus: { log }, freshness, requireTrust }: EditorContext,
+  components: EditorContext,
   purpose: Purpose,
   { signal, target }: GuardOptions
 ): Promise<void> {
-  if (options.followerMode) throw new FollowerModeError()
-  await requireTrust({ signal })
+  const { consensus: { log }, freshness } = components
+  await requireWriter(components, { signal })
   await freshness.require(purpose, { signal, target })
   await log.confirm?.({ signal })
   await log.settled()

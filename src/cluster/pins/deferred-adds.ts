@@ -1,6 +1,6 @@
 /**
  * Keeps the adds that must wait until the pinset is current: those of a tab that cannot look up their CIDs, and those of
- * any peer that would keep a saved share mark. They are durable and listed, but stay outside the shared history, where
+ * any peer that may not write a saved share mark again. They are durable and listed, but stay outside the shared history, where
  * they could replace a pin that the peer does not know, or undo an unshare.
  *
  * /deferred-adds<key>  msgpack: the requested pin, the listed pin, and whether an existing name is kept

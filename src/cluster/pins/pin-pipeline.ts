@@ -44,7 +44,7 @@ interface Components
   extends
     AllocationComponents,
     TabPlacementComponents,
-    Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup'>
+    Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup' | 'withdrawals'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
   readonly reachability: Pick<Reachability, 'knownReachability' | 'contact'>
@@ -180,8 +180,8 @@ export class PinPipeline {
   }
 
   /**
-   * Returns the pin that a request replaces, and whether the request must be deferred. A peer that is not current never
-   * writes a saved share mark again, because the pin may have been unshared meanwhile.
+   * Returns the pin that a request replaces, and whether the request must be deferred. A saved share mark is not written
+   * again while it could undo an unshare that has no withdrawal.
    */
   async #replaced (
     { requested, keep, canDefer, isLocalOnly }: PipelineRequest,
@@ -259,25 +259,27 @@ export class PinPipeline {
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {
     this.#refuseFollower()
-    const { log } = this.#components.consensus
     // A deferred add can be removed in any state. The consensus guards the removal of a pin that it replaces.
     const purpose = this.#components.deferred?.has(cid) === true ? 'add' : 'remove'
     const pin = await this.#existing(cid, purpose, abort)
+    const remove = async (): Promise<void> => await this.#remove(pin, { ...abort, unlessChanged })
+    // A conditional removal is an expiry, which writes no withdrawal.
+    await (unlessChanged === undefined ? this.#components.withdrawals.byUser(pin, undefined, remove, abort) : remove())
+    return pin
+  }
+
+  async #remove (pin: Pin, options: ChangeOptions): Promise<void> {
     switch (pin.type) {
       case 'pin':
-        break
+        return await this.#components.consensus.log.delete(pin.cid, options)
       case 'meta-pin':
-        await removeSharded(this.#components, pin, { ...abort, unlessChanged })
-        return pin
+        return await removeSharded(this.#components, pin, options)
       case 'shard-pin':
       case 'clusterdag-pin':
-        await removePart(this.#components, pin, { ...abort, unlessChanged })
-        return pin
+        return await removePart(this.#components, pin, options)
       case 'bad-type':
         throw invalidPin('unrecognized pin type')
     }
-    await log.delete(cid, { ...abort, unlessChanged })
-    return pin
   }
 
   async unpinPath (path: string, abort?: AbortOptions): Promise<Pin> {
@@ -318,12 +320,15 @@ export class PinPipeline {
     const replaced = await log.pinset.get(copy.cid, abort)
     const pin = guardVersion(copy, replaced)
     if (replaced !== undefined) checkReplaced?.(pin, replaced)
-    await log.put(pin, abort)
+    await this.#components.withdrawals.byUser(replaced, pin, async () => await log.put(pin, abort), abort)
     return pin
   }
 
   async #commit (submission: Submission, valid: Pin, abort: AbortOptions): Promise<Pin> {
-    const [{ consensus: { log }, clock }, { requested, keep, existing }] = [this.#components, submission]
+    const [{ consensus: { log }, withdrawals, clock }, { requested, keep, existing, origin }] = [
+      this.#components,
+      submission
+    ]
     if (keep && valid.type === 'meta-pin') await this.#repeated.updateParts(valid, requested.type === 'meta-pin', abort)
     const prepared = this.#withKeptHolders(submission, valid)
     const preset = prepared.type === 'meta-pin' || prepared.allocations.length > 0
@@ -331,7 +336,9 @@ export class PinPipeline {
       ? this.#components.space?.()?.withHolders(prepared, existing, this.allocation) ?? prepared.allocations
       : await this.#choose(prepared, existing, abort)
     const pin: Pin = { ...prepared, allocations, timestamp: clock.now() }
-    await log.put(pin, abort)
+    const write = async (): Promise<void> => await log.put(pin, abort)
+    // An add that was deferred must not lift a withdrawal that is newer than it.
+    await (origin === 'resumed' ? write() : withdrawals.byUser(existing, pin, write, abort))
     if (pin.type === 'meta-pin' && existing?.reference !== undefined) await this.#dropParts(existing, pin, abort)
     this.#components.log.debug(
       'pinned',

@@ -243,7 +243,7 @@ export class MetricsPublisher {
   }
 
   #pingValue (): PingValue {
-    const { consensus, freshness: { lag } } = this.#components
+    const { options, consensus, freshness: { lag } } = this.#components
     return {
       ...this.#identity,
       reconciler: this.isReconciler,
@@ -255,7 +255,7 @@ export class MetricsPublisher {
       partial: this.#components.options.tracker?.share !== undefined,
       position: this.verifies ? positionOf(consensus) : undefined,
       ipns: this.#components.options.ipnsAddresses(),
-      traits: this.#components.options.traits(),
+      traits: options.lightPeer === undefined ? ['withdraws', ...options.traits() ?? []] : undefined,
       lag: lag?.state,
       lagCause: lag?.cause
     }

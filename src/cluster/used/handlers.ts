@@ -40,7 +40,7 @@ export async function conditionsHold (
 }
 
 async function applyChange (
-  { consensus: { log }, lookup, options }: PeerContext,
+  { consensus: { log }, lookup, withdrawals, options }: PeerContext,
   change: PinChange,
   { signal }: AbortOptions
 ): Promise<readonly Uint8Array[]> {
@@ -56,7 +56,9 @@ async function applyChange (
   const now = await log.pinset.get(cid, { signal })
   if (await conditionsHold(change, now, async () => await lookup.objectionToExposure({ signal }) === undefined)) {
     const conditions = { signal, unlessExists, unlessChanged: keepsMark ? now : expected }
-    await (pin === undefined ? log.delete(cid, conditions) : log.put(pin, conditions))
+    const write = async () => await (pin === undefined ? log.delete(cid, conditions) : log.put(pin, conditions))
+    // A conditional removal is an expiry, which writes no withdrawal.
+    await (pin === undefined && expected !== undefined ? write() : withdrawals.byUser(now, pin, write, { signal }))
     await log.settled(cid)
   }
   const after = await log.pinset.get(cid, { signal })

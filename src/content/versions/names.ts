@@ -237,7 +237,12 @@ export interface PublishResult {
   readonly missingCopies?: number | undefined
 }
 
-export interface RemoveNameOptions extends AbortOptions {
+export interface UnshareNameOptions extends AbortOptions {
+  /** Writes no withdrawal for a name that was never shared. @internal */
+  readonly isLimited?: boolean | undefined
+}
+
+export interface RemoveNameOptions extends UnshareNameOptions {
   /** The CID of a single version to remove. @default all versions */
   readonly version?: string | undefined
 }
@@ -253,10 +258,10 @@ export interface Names {
   /** Unpins the versions, oldest first, and returns them. */
   remove: (name: string, options?: RemoveNameOptions) => Promise<readonly NameVersion[]>
   /**
-   * Removes the share mark from all versions, and returns those that had it. Rejects if other servers are known and none
-   * confirms that. The name is then private on this server, which repeats the unshare once it has reached another.
+   * Ends the public link, and returns the versions that were shared. Rejects if no other server was reached, and one of
+   * them may have a gateway. The name is then private on this server, and on the others once they have met it.
    */
-  unshare: (name: string, options?: AbortOptions) => Promise<readonly UnsharedVersion[]>
+  unshare: (name: string, options?: UnshareNameOptions) => Promise<readonly UnsharedVersion[]>
 }
 
 /** The name does not have the heads that the request expected. */

@@ -8,7 +8,6 @@ import { ImportPlacement } from '../publishing/import-placement.ts'
 import { VersionPruner } from '../publishing/pruner.ts'
 import { nameHandlers } from '../publishing/rpc-handlers.ts'
 import { nameService } from '../publishing/service.ts'
-import { UnattendedGuard } from '../publishing/unattended.ts'
 import { UploadQuotas } from '../publishing/upload-quota.ts'
 import { repairHere } from './copy-repair.ts'
 import { eraseHere } from './erase-here.ts'
@@ -21,7 +20,8 @@ import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
 import { localContent } from './stored-content.ts'
 import { unpinJournal } from './unpin-journal.ts'
-import { Withdrawals } from './withdrawals.ts'
+import { completeUnshare } from './unshare.ts'
+import { MarkSweeper, sweepInterval } from './voided-marks.ts'
 
 const expiryInterval = 3_600_000
 
@@ -45,9 +45,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const journal = unpinJournal(components)
   const pruner = new VersionPruner(peer, keepsVersion)
   const quotas = new UploadQuotas(peer)
-  const withdrawals = new Withdrawals(peer)
-  const unattended = new UnattendedGuard(peer, withdrawals)
-  const names = upload && nameService({ ...peer, upload }, quotas, withdrawals, unattended)
+  const names = upload && nameService({ ...peer, upload }, quotas, completeUnshare)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
 
@@ -65,13 +63,12 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
       )
       const { scan } = timingFor(peer.options.replicationGracePeriod)
       tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
-      if (names !== undefined) unattended.start()
+      const sweeper = new MarkSweeper(peer)
+      tasks.repeat('removing voided share marks', sweepInterval, async (abort) => await sweeper.run(abort))
       await journal.start()
-      await withdrawals.start()
     },
     stop: async () => {
-      unattended.stop()
-      await Promise.all([tasks.stop(), journal.stop(), withdrawals.stop()])
+      await Promise.all([tasks.stop(), journal.stop()])
       await removals.flush()
     },
     unpinned: (pin) => {
@@ -82,7 +79,6 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),
-      'Pinset.Conceal': async (targets, call) => await withdrawals.conceal(targets, call),
       'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
       'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
       'IPFSConnector.SpaceWithout': async (cids, call) => await connector.spaceWithout(cids, call),
@@ -96,7 +92,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     recovery: recovery(components),
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
-    pinSet: (pins, edit, editOptions) => setPins({ ...components, withdrawals }, pins, edit, editOptions),
+    pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
     removedPins: (selection) => removedPins(components, selection),
     pinRestore: (pins, restoreOptions) => restorePins(components, pins, restoreOptions)
   }

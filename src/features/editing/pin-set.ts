@@ -7,7 +7,6 @@ import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { rootsByPart } from '../../cluster/pins/shard-removal.ts'
 import { hasHigherFactor, partName, partsOf } from '../../cluster/pins/shards.ts'
-import type { Unsharing } from '../../cluster/pins/unsharing.ts'
 import { guardVersion } from '../../content/versions/version-guard.ts'
 import { distinct } from '../../model/blocks/block.ts'
 import type { EditOptions, EditResult, PinEdit } from '../../model/pin/editing.ts'
@@ -20,10 +19,7 @@ import type { PinSelection } from '../../model/pin/selection.ts'
 import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
 import { belongsToName } from '../../model/pin/versions.ts'
 import { HolderChoice, losesHolders } from './holders.ts'
-
-interface Components extends EditorContext {
-  readonly withdrawals: Unsharing
-}
+import { completeUnshare } from './unshare.ts'
 
 interface Change {
   readonly before: Pin
@@ -41,7 +37,7 @@ const onlyUnshares = ({ metadata: { [shareKey]: mark, ...entries } = {}, ...opti
   mark === null && [...Object.values(entries), ...Object.values(options)].every((value) => value === undefined)
 
 export async function* setPins (
-  components: Components,
+  components: EditorContext,
   pins: readonly CID[] | PinSelection,
   edit: PinEdit,
   options: EditOptions = {}
@@ -50,7 +46,7 @@ export async function* setPins (
   if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
     throw new PinRefusedError('the expiry is in the past', { errorCode: 'invalid_request' })
   }
-  await (onlyUnshares(edit) ? components.withdrawals.prepare({ signal }) : catchUp(components, 'rewrite', { signal }))
+  await (onlyUnshares(edit) ? catchUp(components, 'withdraw', { signal }) : catchUp(components, 'rewrite', { signal }))
   const request = new EditRequest(components, edit, options)
   const types = pinTypeFlag('pin') | pinTypeFlag('meta-pin')
   const targets = Symbol.iterator in pins
@@ -58,13 +54,13 @@ export async function* setPins (
     : components.consensus.log.pinset.pins({ ...pins, types, signal })
   yield* inChunks<CID | Pin, EditResult>(
     targets,
-    async (chunk) => await request.withdraw(await request.run(chunk)),
+    async (chunk) => await request.run(chunk),
     options
   )
 }
 
 class EditRequest {
-  readonly #components: Components
+  readonly #components: EditorContext
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
@@ -75,7 +71,7 @@ class EditRequest {
    */
   readonly #floors = new Map<string, Pin>()
 
-  constructor (components: Components, edit: PinEdit, options: EditOptions) {
+  constructor (components: EditorContext, edit: PinEdit, options: EditOptions) {
     this.#components = components
     this.#edit = edit
     this.#options = options
@@ -93,6 +89,8 @@ class EditRequest {
         )
       )
     )
+    const roots = plans.flatMap((plan) => 'changes' in plan ? plan.root : [])
+    const sharing = dryRun ? undefined : await this.#changeSharing(roots, !targets.some((target) => 'cid' in target))
     const planned = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
     const { replicationFactorMin: min = 0 } = this.#edit
     if (planned.some(({ before }) => before.allocations.length < min)) {
@@ -100,7 +98,7 @@ class EditRequest {
     }
     const shrinking = planned.flatMap(({ before, after }) => losesHolders(before, after) ? before : [])
     const confirmed = await this.#holders.confirmed(shrinking, { signal })
-    await this.#holders.loadVersions(plans.flatMap((plan) => 'changes' in plan ? plan.root : []), { signal })
+    await this.#holders.loadVersions(roots, { signal })
     const written = await Promise.all(plans.map(async (plan): Promise<Plan | EditResult> => {
       if (!('changes' in plan)) return plan
       const { root } = plan
@@ -120,7 +118,9 @@ class EditRequest {
       }
     }))
     if (!dryRun) await this.#components.consensus.log.settled()
-    return await Promise.all(written.map(async (plan) => {
+    // A pin that is withdrawn seems to have no mark, so sharing it is always a change.
+    if (written.some((plan) => 'changes' in plan && isShared(plan.root))) await sharing?.share?.complete({ signal })
+    const results = await Promise.all(written.map(async (plan): Promise<EditResult> => {
       if (!('changes' in plan)) return plan
       const { cid } = plan.root
       try {
@@ -130,21 +130,42 @@ class EditRequest {
         return failure(cid, error)
       }
     }))
+    const isUnshare = sharing !== undefined && this.#edit.metadata?.[shareKey] === null && sharing.targets.length > 0
+    return isUnshare ? await this.#confirmUnshare(results, sharing.targets, sharing.wasShared) : results
   }
 
-  /** Completes the results of an edit that unshares: covers the changes that are held back, and asks the other servers. */
-  async withdraw (results: readonly EditResult[]): Promise<readonly EditResult[]> {
-    const { dryRun = false, signal } = this.#options
-    const targets = results.flatMap(({ cid, outcome }) => outcome === 'failed' ? [] : cid.toString())
-    if (this.#edit.metadata?.[shareKey] !== null || dryRun || targets.length === 0) return results
-    const { pins, unconfirmed, failure: reason } = await this.#components.withdrawals.withdraw(targets, { signal })
-    const changed = new Set(pins.map(({ cid }) => cid.toString()))
-    return results.map((result) => {
+  /** Withdraws the pins whose link the edit ends, and begins the share that it asks for. */
+  async #changeSharing (roots: readonly Pin[], areNamed: boolean) {
+    const [{ withdrawals }, abort] = [this.#components, { signal: this.#options.signal }]
+    const mark = this.#edit.metadata?.[shareKey]
+    if (mark === undefined) return undefined
+    // A pin that a user unshares by its CID may have been shared on a server that this one has not heard from.
+    const ended = areNamed && onlyUnshares(this.#edit)
+      ? roots
+      : roots.filter(({ cid, metadata }) => shareKey in metadata && mark !== cid.toString())
+    const targets = (await Promise.all(ended.map(async (root) => await withdrawals.targetsOf(root, true, abort))))
+      .flat()
+    await withdrawals.withdraw(targets)
+    const isShare = roots.some((root) => mark === root.cid.toString() && !belongsToName(root))
+    const share = isShare && mark !== null ? await withdrawals.share([mark], abort) : undefined
+    return {
+      targets,
+      share,
+      wasShared: new Set(ended.filter(({ metadata }) => shareKey in metadata).map(({ cid }) => cid.toString()))
+    }
+  }
+
+  /** Completes the results of an edit that unshares, and asks the other servers. */
+  async #confirmUnshare (results: readonly EditResult[], targets: readonly string[], wasShared: ReadonlySet<string>) {
+    const { unconfirmed, failure: reason } = await completeUnshare(this.#components, targets, {
+      signal: this.#options.signal
+    })
+    return results.map((result): EditResult => {
       const { cid, outcome, pin } = result
       if (pin === undefined) return result
       return reason !== undefined ? failure(cid, reason) : {
         cid,
-        outcome: changed.has(cid.toString()) ? 'changed' : outcome,
+        outcome: wasShared.has(cid.toString()) ? 'changed' : outcome,
         pin: { ...pin, metadata: unshared(pin.metadata) },
         ...unconfirmed.length > 0 && { unconfirmed }
       }
@@ -162,9 +183,9 @@ class EditRequest {
 
   async #plan (target: CID | Pin, findFloors: () => Promise<void>): Promise<Plan> {
     const { check, dryRun = false, signal } = this.#options
-    const { consensus: { log: { pinset }, replay }, freshness, withdrawals } = this.#components
+    const { consensus: { log: { pinset }, replay }, freshness } = this.#components
     const cid = 'cid' in target ? target.cid : target
-    const isLeftToWithdrawal = onlyUnshares(this.#edit) && !dryRun && !freshness.permits('expose')
+    const isLeftToWithdrawal = onlyUnshares(this.#edit) && !dryRun
     if (!isLeftToWithdrawal) await freshness.require('rewrite', { signal, target: { cid } })
     const root = 'cid' in target
       ? target
@@ -186,9 +207,9 @@ class EditRequest {
     if (mark !== cid.toString()) return { root, changes }
     // A version cannot be shared by an edit, so an old mark on one is not a new decision.
     if (belongsToName(root) && changes.length > 0) await freshness.require('expose', { signal })
-    if (!dryRun) await withdrawals.cancel(mark)
     // The saved mark may have been removed elsewhere, so an explicit share is written although nothing differs.
-    const isRepeated = changes.length === 0 && !belongsToName(root) && !freshness.permits('expose')
+    const isRepeated = changes.length === 0 && !belongsToName(root)
+      && !(freshness.is('current') && freshness.permits('expose'))
     return { root, changes: isRepeated ? [{ before: root, after: root }] : changes }
   }
 

@@ -49,6 +49,8 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly encryption: EncryptedContentCheck
   /** The last version that this process has written, by name. */
   readonly written: Pick<LruMap<string, VersionMark>, 'get' | 'set'>
+  /** Called once a new version is in the pinset, even if it lacks copies. */
+  readonly onWritten?: (() => Promise<void>) | undefined
   /** Called with the size of each content block before it is stored. Throw from this callback to refuse the block. */
   readonly onBlock?: ((bytes: number) => void) | undefined
 }
@@ -281,6 +283,11 @@ export class Publication {
       // A delivery is no proof, because the recipient may be a tab, or may lack the blocks of the base version.
       if (!await isHeld(this.#components, committed, { signal })) throw error
       return { version, changed: true, missingCopies: error.missingCopies }
+    } finally {
+      if (committed !== undefined) {
+        await this.#components.consensus.log.settled(cid)
+        await this.#request.onWritten?.()
+      }
     }
   }
 

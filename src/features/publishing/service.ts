@@ -4,13 +4,15 @@ import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { abortWith, startTimer } from '../../base/async/signals.ts'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
+import { formatCount } from '../../base/encoding/counts.ts'
+import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
-import { catchUp } from '../../cluster/pins/bulk.ts'
-import type { Unsharing } from '../../cluster/pins/unsharing.ts'
+import { catchUp, requireWriter } from '../../cluster/pins/bulk.ts'
+import { targetsOfVersion } from '../../cluster/withdrawals/withdrawals.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
 import type { VersionMark } from '../../content/versions/ancestry.ts'
-import { newestFirst, stateOf } from '../../content/versions/history.ts'
+import { stateOf } from '../../content/versions/history.ts'
 import type {
   Names,
   NameSource,
@@ -22,18 +24,25 @@ import type {
 import { nameNotFound } from '../../content/versions/names.ts'
 import { nameReader } from '../../content/versions/reader.ts'
 import { isEncrypted } from '../../content/versions/recipients.ts'
-import { versionOf } from '../../content/versions/record.ts'
 import { parseName, versionPrefix } from '../../content/versions/syntax.ts'
 import { EncryptedContentCheck } from './encrypted-content.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { requireHeads, requireUpdate, validateOptions } from './publish-rules.ts'
 import { invalidRequest, timedEntries } from './sources.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
-import type { UnattendedGuard } from './unattended.ts'
 import { type Meter, stallTimeout, type UploadQuotas } from './upload-quota.ts'
 
 /** The number of names whose last version is remembered. The next version of any other name starts a new line. */
 const rememberedNames = 10_000
+
+/** The maximum number of names of one upload token that may have a withdrawal, or a lifted one. */
+export const maxOwnerWithdrawals = 10_000
+
+type CompleteUnshare = (
+  components: PublicationComponents,
+  targets: readonly string[],
+  abort: AbortOptions
+) => Promise<{ readonly unconfirmed: readonly string[], readonly failure: string | undefined }>
 
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
@@ -44,10 +53,9 @@ function earlierResult (state: NameState | undefined, request: string): PublishR
 export function nameService (
   components: PublicationComponents,
   quotas: UploadQuotas,
-  withdrawals: Unsharing,
-  guard: UnattendedGuard
+  completeUnshare: CompleteUnshare
 ): Names {
-  const { log } = components.consensus
+  const { withdrawals, freshness, consensus: { log } } = components
   const reader = nameReader(log.pinset)
   const locks = new KeyedLock()
   const turns = new UpdateTurns(components.clock, components.self.toString())
@@ -74,6 +82,28 @@ export function nameService (
     }
   }
 
+  /** A job follows the versions that it knows, and must not share a name that an older server may have unshared. */
+  async function requireUnattended ({ share, signal }: PublishOptions): Promise<void> {
+    await freshness.require('revise', { signal })
+    if (share === true) await freshness.require('expose', { signal })
+  }
+
+  /** Returns true if a name is shared or has been. Any other name of an upload token gets no withdrawal. */
+  const wasShared = (name: string, state: NameState | undefined): boolean =>
+    withdrawals.records.get(versionPrefix + name) !== undefined || state?.versions.some(({ shared }) => shared) === true
+
+  /** Withdrawals are never refused and never deleted, so an upload token can share only so many names. */
+  function requireShareable (name: string, state: NameState | undefined, { quota }: PublishRestrictions): void {
+    if (quota === undefined || wasShared(name, state)) return
+    if (withdrawals.records.countOfOwner(versionPrefix + quota.prefix) < maxOwnerWithdrawals) return
+    throw new CodedError(
+      `this account has unshared or removed ${
+        formatCount(maxOwnerWithdrawals)
+      } shared names, which is the limit. Share one of those names again instead of a new one`,
+      { errorCode: 'quota_exceeded' }
+    )
+  }
+
   async function publish (
     source: NameSource,
     options: PublishOptions & PublishRestrictions & Attempt,
@@ -96,16 +126,19 @@ export function nameService (
       await log.writable?.({ signal })
       // A version that has not arrived yet may be shared, or have other settings.
       await catchUp(components, 'publish', { signal, target: { pinName: versionPrefix + name } })
-      if (isUnattended) await guard.require(name, { share: options.share, signal })
+      if (isUnattended) await requireUnattended({ share: options.share, signal })
+      const isExplicit = options.share === true && !isUnattended
+      const share = isExplicit ? await withdrawals.share([versionPrefix + name], { signal }) : undefined
       // An edit keeps the other paths of the current version, which a missing version may have removed.
       const objection = source.kind === 'edit' && options.share === true
-        ? await components.freshness.objection('revise', { signal })
+        ? await freshness.objection('revise', { signal })
         : undefined
       if (objection !== undefined) throw editRefused(`a path of a shared name cannot be changed, because ${objection}`)
       const state = view(await reader.get(name, { signal }))
       const earlier = earlierResult(state, request)
       if (earlier !== undefined) return earlier
       if (isUnattended) requireUpdate(name, state, options)
+      if (isExplicit) requireShareable(name, state, options)
       const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
       const base = state && pin && { state, pin }
       const encryption = new EncryptedContentCheck(components, { ...options, signal }, state, source.kind)
@@ -115,7 +148,7 @@ export function nameService (
       if (source.kind !== 'path') await encryption.require(state)
       const started = publication = new Publication(
         components,
-        { ...options, signal, encryption, written, onBlock },
+        { ...options, signal, encryption, written, onBlock, onWritten: async () => await share?.complete({ signal }) },
         base
       )
       const onStall = (): void =>
@@ -129,7 +162,7 @@ export function nameService (
           }
       )
       // The computer may have slept during the upload.
-      if (isUnattended) await guard.require(name, { share: options.share, signal })
+      if (isUnattended) await requireUnattended({ share: options.share, signal })
       const write = async (): Promise<PublishResult> =>
         await locked(
           name,
@@ -137,9 +170,10 @@ export function nameService (
           { signal },
           async (latest) => {
             if (isUnattended) requireUpdate(name, latest, options)
-            const result = earlierResult(latest, request) ?? await started.commit(content, view(latest))
-            if (result.version.shared && !isUnattended) await withdrawals.cancel(versionPrefix + name)
-            return result
+            const stored = earlierResult(latest, request)
+            if (stored !== undefined) return stored
+            share?.require()
+            return await started.commit(content, view(latest))
           }
         )
       return await (meter?.commit(content.size, write) ?? write())
@@ -169,7 +203,7 @@ export function nameService (
     progress: (name, request) =>
       [...running].find((each) => each.name === name && each.request === request)?.bytes ?? 0,
 
-    remove: async (name, { version, signal } = {}) =>
+    remove: async (name, { version, isLimited, signal } = {}) =>
       await locked(parseName(name), 'remove', { signal }, async (state) => {
         if (state === undefined) throw nameNotFound(name)
         const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
@@ -183,21 +217,33 @@ export function nameService (
             { errorCode: 'name_encrypted' }
           )
         }
+        const isRecorded = isLimited !== true || wasShared(state.name, state)
+        const [only] = rest === undefined ? [] : removed
+        await withdrawals.withdraw(
+          only ? targetsOfVersion(state, only) : isRecorded ? [versionPrefix + state.name] : []
+        )
         // Remove the oldest version first, so that an interrupted removal does not make an old version current.
         for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
         return removed
       }),
 
-    unshare: async (given, { signal } = {}) => {
+    unshare: async (given, { isLimited, signal } = {}) => {
       const name = parseName(given)
-      await withdrawals.prepare({ signal })
-      return await locked(name, 'withdraw', { signal }, async (state) => {
-        const { pins, unconfirmed, failure } = await withdrawals.withdraw([versionPrefix + name], { signal })
-        if (failure !== undefined) throw new PinRefusedError(failure, { errorCode: 'conflict' })
-        if (state === undefined && pins.length === 0) throw nameNotFound(name)
-        return pins.flatMap((pin) => versionOf(pin) ?? []).filter(({ shared }) => shared).sort(newestFirst)
-          .map((version) => ({ ...version, shared: false, ...unconfirmed.length > 0 && { unconfirmed } }))
-      })
+      await requireWriter(components, { signal })
+      await log.settled()
+      const [state, targets] = [await reader.get(name, { signal }), [versionPrefix + name]]
+      // The withdrawal waits neither for a sync nor for a publish, which then fails.
+      if (isLimited !== true || wasShared(name, state)) await withdrawals.withdraw(targets)
+      const { unconfirmed, failure } = await locked(
+        name,
+        'withdraw',
+        { signal },
+        async () => await completeUnshare(components, targets, { signal })
+      )
+      if (failure !== undefined) throw new PinRefusedError(failure, { errorCode: 'conflict' })
+      if (state === undefined && await reader.get(name, { signal }) === undefined) throw nameNotFound(name)
+      return (state?.versions ?? []).filter(({ shared }) => shared)
+        .map((version) => ({ ...version, shared: false, ...unconfirmed.length > 0 && { unconfirmed } }))
     }
   }
 }

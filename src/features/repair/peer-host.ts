@@ -143,9 +143,12 @@ export class PeerHost implements ReconcilerHost {
     yield* this.#components.consensus.log.reconciliation?.contested(options) ?? []
   }
 
-  write = async (pin: PinJson, expected: PinJson, options: AbortOptions): Promise<boolean> =>
-    (!isShared(pin) || this.#components.freshness.permits('repairShared'))
-    && (await this.#components.consensus.log.reconciliation?.write(pin, expected, options) ?? false)
+  /** An older server that is away delays the repair of a shared pin only if no other one could report its unshare. */
+  write = async (pin: PinJson, expected: PinJson, options: AbortOptions): Promise<boolean> => {
+    const { freshness, consensus: { log } } = this.#components
+    if (isShared(pin) && freshness.is('cutOff') && !freshness.permits('expose')) return false
+    return await log.reconciliation?.write(pin, expected, options) ?? false
+  }
 
   /** Like `peers`, without the cost of reading the metrics. */
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))

@@ -9,8 +9,14 @@ export const shareKey = 'pinswarm.share'
 
 type Metadata = Readonly<Record<string, string>>
 
-export const isShared = (pin: { readonly cid: Identifier, readonly metadata: Metadata | null }): boolean =>
-  pin.metadata?.[shareKey] === pin.cid.toString()
+/** A pin, a status, or the JSON form of either. */
+export interface Described {
+  readonly cid: Identifier
+  readonly metadata: Metadata | null
+}
+
+/** Returns true if a pin has the mark. The pinset of a server omits the marks that a withdrawal has voided. */
+export const isShared = (pin: Described): boolean => pin.metadata?.[shareKey] === pin.cid.toString()
 
 /** Returns the metadata without the mark. */
 export const unshared = (metadata: Metadata): Metadata =>

@@ -34,7 +34,10 @@ import type {
   RpcMethods,
   RpcStreamName,
   RpcUnaryName,
-  SharingMessage
+  SharingMessage,
+  WithdrawalBatch,
+  WithdrawalPage,
+  WithdrawalQuery
 } from './methods.ts'
 import { nodeWithMeta, peerInfo, pin, pinInfo, repoStat, serviceId, version } from './types.ts'
 
@@ -83,8 +86,6 @@ const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str],
 export const maxErased = 1024
 /** The maximum number of paths in the response to `IPFSConnector.AcceptLoss`. */
 export const maxLostPaths = 1000
-/** The maximum number of targets in a call of `Pinset.Conceal`. */
-export const maxWithdrawn = 500
 export const maxGaps = 1024
 export const maxHeads = 1024
 /** The maximum number of pins in the response to `Pinset.Named`. A name has up to 1000 versions. */
@@ -105,6 +106,30 @@ const jobRecords = list(
   }),
   maxJobRecords
 )
+
+/** A page has at least one whole bucket, so this limits a cluster to about five million records. */
+const maxWithdrawals = 20_000
+const withdrawalFields = {
+  records: [
+    'r',
+    list(
+      struct<WithdrawalBatch['records'][number]>('WithdrawalRecord', {
+        target: ['t', str],
+        number: ['n', int],
+        isWithdrawn: ['w', bool]
+      }),
+      maxWithdrawals
+    )
+  ],
+  heads: ['h', list(cid, maxHeads)]
+} as const
+const withdrawalQuery = struct<WithdrawalQuery>('WithdrawalQuery', { digests: ['d', bytes], from: ['f', int] })
+const withdrawalBatch = struct<WithdrawalBatch>('WithdrawalBatch', withdrawalFields)
+const withdrawalPage = struct<WithdrawalPage>('WithdrawalPage', {
+  ...withdrawalFields,
+  buckets: ['b', list(int, 256)],
+  next: ['n', int]
+})
 
 const sharingMessage = struct<SharingMessage>('SharingMessage', { json: ['j', str], heads: ['h', list(cid, maxHeads)] })
 
@@ -191,7 +216,6 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Pinset.Statuses': method('stream', pinQuery, bytes, { maxArgument: 128 * kib, maxReply: 8 * mib }),
   'Pinset.Watch': method('stream', pinScope, pinEvent, { maxArgument: 128 * kib }),
   'Pinset.Change': method('unary', pinChange, list(bytes, 1), { maxArgument: 4 * mib }),
-  'Pinset.Conceal': method('unary', list(str, maxWithdrawn), list(str, maxWithdrawn)),
   'Pinset.Named': method('unary', str, list(bytes, maxNamedPins)),
   'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
@@ -217,6 +241,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Sharing.Revoke': method('unary', str, str),
   'Sharing.Parents': method('unary', sharingMessage, str, { maxArgument: 2 * mib }),
   'Sharing.Mark': method('unary', sharingMessage, sharingMessage, { maxArgument: 256 * kib }),
+  'Withdrawals.Get': method('unary', withdrawalQuery, withdrawalPage, { maxArgument: 4 * kib, maxReply: 8 * mib }),
+  'Withdrawals.Put': method('unary', withdrawalBatch, empty, { maxArgument: 8 * mib }),
   'Jobs.Exchange': method('unary', jobRecords, jobRecords, { maxArgument: 64 * kib, maxReply: 64 * kib }),
   'Consensus.LogPin': method('unary', pin, empty, { maxArgument: 2 * mib }),
   'Consensus.LogUnpin': method('unary', pin, empty, { maxArgument: 2 * mib }),

@@ -7,6 +7,7 @@ import type { Block } from '../../model/blocks/connector.ts'
 import type { PinInfo } from '../../model/pin/pin-info.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { StatusFilter } from '../../model/pin/status.ts'
+import type { WithdrawalRecord } from '../../model/pin/withdrawal.ts'
 
 /** An empty argument or reply, encoded like Go's `struct{}`. */
 export type Empty = Record<string, never>
@@ -33,6 +34,26 @@ export interface DrainRecord {
   readonly state: string
   /** Unix time in ms, or one more than the time of the record that it replaces. */
   readonly time: number
+}
+
+export interface WithdrawalQuery {
+  /** The digests of the caller's buckets. */
+  readonly digests: Uint8Array
+  /** The first bucket to compare. */
+  readonly from: number
+}
+
+export interface WithdrawalBatch {
+  readonly records: readonly WithdrawalRecord[]
+  /** The sender's heads, which include the share of each lift. */
+  readonly heads: readonly CID[]
+}
+
+/** All records of some buckets that differ. */
+export interface WithdrawalPage extends WithdrawalBatch {
+  readonly buckets: readonly number[]
+  /** The first bucket that has not been compared. */
+  readonly next: number
 }
 
 /** A job of the sender. `kind` is a string, so that a peer can skip the kinds of newer versions. */
@@ -209,11 +230,10 @@ export interface RpcMethods {
   'Pinset.Watch': Stream<PinScope, PinEvent>
   /** Like `Pinset.Get`, since 0.7.0: applies a change, and then returns the encoded pin, or none. */
   'Pinset.Change': Unary<PinChange, readonly Uint8Array[]>
-  /**
-   * pinswarm servers only: takes CIDs and pin names that were unshared. The callee stops serving those whose changes it
-   * holds back, and returns those that it still shares.
-   */
-  'Pinset.Conceal': Unary<readonly string[], readonly string[]>
+  /** pinswarm servers since 0.8.0: returns the withdrawals and lifts that the caller may lack. */
+  'Withdrawals.Get': Unary<WithdrawalQuery, WithdrawalPage>
+  /** pinswarm servers since 0.8.0: stores withdrawals and lifts. */
+  'Withdrawals.Put': Unary<WithdrawalBatch, Empty>
   /**
    * Tells the callee that the uploads with these root CIDs will not be pinned, so that its garbage collection does not
    * wait for those pins. Supported only by peers that set `verifies` in their ping.
@@ -357,7 +377,8 @@ export const rpcPolicy = {
   'Pinset.Watch': 'open',
   'Pinset.Statuses': 'trusted',
   'Pinset.Change': 'trusted',
-  'Pinset.Conceal': 'trusted',
+  'Withdrawals.Get': 'open',
+  'Withdrawals.Put': 'trusted',
   'IPFSConnector.ExpectNoPin': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',

@@ -12,7 +12,6 @@ import { prefixRange, type StoreOperation } from '../../base/store/store.ts'
 import { cidKey, keyToCid } from '../../model/pin/keys.ts'
 import { encodePin } from '../../model/pin/pin-proto.ts'
 import type { Pin } from '../../model/pin/pin.ts'
-import { isShared, unshared } from '../../model/pin/sharing.ts'
 import { belongsToName, versionPrefix } from '../../model/pin/versions.ts'
 import type { ItemChange } from '../records/effects.ts'
 import type { ChangeHolder, Journal, Records, Timing } from '../records/records.ts'
@@ -84,19 +83,6 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
       for await (const pin of pinset.pins({ name: target.pinName })) if (await this.isHeld(pin)) return true
     }
     return false
-  }
-
-  /** Removes the share mark from the earlier values that readers see for these CIDs. The stored pins stay unchanged. */
-  async conceal (cids: readonly CID[]): Promise<void> {
-    const changed = cids.flatMap((cid) => this.entryOf(cidKey(cid)) ?? []).filter(isShared)
-      .map((pin) => ({ ...pin, metadata: unshared(pin.metadata) }))
-    const batch = changed.map((pin): StoreOperation => {
-      const [key, value] = [cidKey(pin.cid), encodePin(pin)]
-      this.entries.set(key, value)
-      this.#hooks.pinned(pin)
-      return { type: 'put', key: this.#prefix + key, value }
-    })
-    if (batch.length > 0) await this.stored.records.store.batch(batch, { sync: true })
   }
 
   /** Yields the CIDs of the held changes. Their content may be stored already, and must not count as garbage. */

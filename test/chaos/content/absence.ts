@@ -197,7 +197,6 @@ class Absence {
       : this.#edit(member, file, { metadata: { [shareKey]: null } })
     const error = await this.#attempt(member, `unshare ${file?.name ?? site}`, work)
     if (error === undefined || error.includes('is saved')) this.#promises.unshared(member, file?.name ?? site)
-    if (error === undefined && this.#away.has(member)) this.cluster.fail('an unshare succeeded on an offline machine')
   }
 
   #connect (): void {

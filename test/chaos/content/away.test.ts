@@ -1,14 +1,16 @@
 /** Replays single cases of a machine that is offline, or that dies in the middle of a sync. */
 import { expect, it, vi } from 'vitest'
+import { unreachedServers } from '../../../src/features/editing/unreached.ts'
 import type { PinEdit } from '../../../src/model/pin/editing.ts'
 import { isShared, shareKey } from '../../../src/model/pin/sharing.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { edit, folder } from '../../src/content/versions/versions.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
-import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
+import { factor, hasCopy, minute, type Script, scripted, type ScriptOptions } from './scripted.ts'
 import { editorOf, type Member } from './workloads/actions.ts'
 import { addArguments, createFile, uniqueFile } from './workloads/files.ts'
 import { namesOf } from './workloads/names.ts'
+import { makeOlder } from './workloads/older-server.ts'
 
 const file = await createFile(1, 'recursive')
 const share = { metadata: { [shareKey]: file.root.toString() } }
@@ -92,27 +94,47 @@ it('a tab defers an add while its only server is cut off', async () => {
 })
 
 it.for([
-  { title: 'although it lists the file as shared', changes: [share] },
-  { title: 'after its own unshare', changes: [unshare, share] }
-])('a share on an offline machine stands, $title', async ({ changes }) => {
+  { title: 'does not lift a withdrawal that it has missed', changes: [share], state: 'private' },
+  { title: 'stands after its own, later unshare', changes: [unshare, share], state: 'public' }
+])('a share on an offline machine $title', async ({ changes, state }) => {
   await scripted({}, async (script, home, _, laptop) => {
     await script.add(home, file, share)
     await goOffline(script, laptop)
     await unshareAndRemove(script, home)
     for (const change of changes) await set(script, laptop, change)
     await reconnect(script)
-    expect(await statesOn(home, laptop)).toEqual(['public', 'public'])
+    expect(await statesOn(home, laptop)).toEqual([state, state])
   })
 })
 
-it('a server whose partner is dead keeps publishing, and edits a shared file after peers rm', async () => {
-  await scripted({ peers: 2 }, async (script, home, dead) => {
+/** Lets the last member behave like a Go peer or an earlier release. */
+const withOlder: ScriptOptions = { prepare: ({ members }) => makeOlder(members.at(-1) as Member, members) }
+
+it('a server edits and repeats a shared file while its partner is away, also after a restart', async () => {
+  await scripted({ peers: 2 }, async (script, home, laptop) => {
+    await script.add(home, file, share)
+    await goOffline(script, laptop)
+    await script.restart(home, () => {})
+    expect((await set(script, home, { name: 'new' }))?.outcome).toBe('changed')
+    await addAgain(script, home, 'again')
+    await reconnect(script)
+    expect([(await laptop.peer.pinGet(file.root)).name, await stateOn(laptop)]).toEqual(['again', 'public'])
+  })
+})
+
+it('a server whose older partner is dead keeps publishing, and edits a shared file after peers rm', async () => {
+  await scripted({ peers: 2, ...withOlder }, async (script, home, dead) => {
     await script.add(home, file, share)
     await script.wait(minute)
     await script.run(dead.stop())
+    await script.restart(home, () => {})
     await script.wait(minute)
     await script.run(namesOf(home.peer).publish('site', folder({ page: '1' }), { share: true }))
     await script.run(namesOf(home.peer).publish('site', edit({ page: '2' }), { share: true }))
+    await expect(
+      script.run(namesOf(home.peer).publish('site', folder({ page: '3' }), { share: true, unattended: true }))
+    )
+      .rejects.toThrow('pinswarm before 0.8.0 is offline')
     expect((await set(script, home, { name: 'new' }))?.error).toContain('pinswarm peers rm')
     await expect(script.run(home.peer.pin(file.root, share))).rejects.toThrow('pinswarm peers rm')
     await addAgain(script, home, 'deferred')
@@ -129,26 +151,26 @@ it.for(['before', 'while'])('an offline unshare fails, and later ends a link mad
       await script.run(namesOf(home.peer).publish('site', folder({ page }), { share: isPublic }))
     await script.add(home, file, when === 'before' ? share : {})
     await publish('1', when === 'before')
+    for (const { ipfs } of [home, other]) ipfs.traits = ['public']
     await goOffline(script, laptop)
     // These changes outrank a write on the laptop.
     for (const name of ['one', 'two', 'three']) await set(script, home, { ...share, name })
     await publish('2', true)
-    expect((await set(script, laptop, unshare))?.error).toMatch(/A gateway on peer 1 or peer 2 may still serve it/)
+    expect((await set(script, laptop, unshare))?.error).toMatch(/a gateway on peer 1 or peer 2 may serve it/)
     await expect(script.run(namesOf(laptop.peer).unshare('site'))).rejects.toThrow('is saved')
     expect(await statesOn(home, laptop)).toEqual(['public', 'private'])
     await script.restart(laptop, () => {})
     await reconnect(script)
     expect(await statesOn(home, other, laptop)).toEqual(['private', 'private', 'private'])
     expect((await namesOf(home.peer).get('site'))?.current.shared).toBe(false)
-    // The saved unshare has ended.
     await set(script, home, share)
     await script.wait(minute)
     expect(await stateOn(laptop)).toBe('public')
   })
 })
 
-it('a reconciler that is cut off from the trusted servers repairs only private files', async () => {
-  await scripted({}, async (script, home, other, dead) => {
+it('a reconciler that is cut off from an older server repairs only private files', async () => {
+  await scripted(withOlder, async (script, home, other, dead) => {
     const spare = await uniqueFile('spare', 2)
     await script.add(home, file, { ...share, ...factor(2, home, dead) })
     await script.add(home, spare, factor(2, home, dead))
@@ -166,12 +188,55 @@ it('a reconciler that is cut off from the trusted servers repairs only private f
   })
 })
 
-it('an unshare names the servers that it has not reached', async () => {
-  await scripted({}, async (script, home, other, laptop) => {
+it.for([['public'], ['jobs'], []] as const)(
+  'an unshare names an absent server only if it is public: %s',
+  async (traits) => {
+    await scripted({}, async (script, home, other, laptop) => {
+      ;[other.ipfs.traits, laptop.ipfs.traits] = [['public'], traits]
+      await script.add(home, file, share)
+      await goOffline(script, laptop)
+      await script.restart(home, () => {})
+      await script.wait(minute)
+      const { outcome, unconfirmed } = await set(script, home, unshare) ?? {}
+      const [trait] = traits
+      expect([outcome, unconfirmed, await stateOn(other)])
+        .toEqual(['changed', trait === 'public' ? [laptop.name] : undefined, 'private'])
+      expect((await script.run(unreachedServers(home.ipfs.peer.context, {}))).servers)
+        .toEqual(traits.map(() => ({ name: laptop.name, mayServe: trait === 'public', hasJobs: trait === 'jobs' })))
+    })
+  }
+)
+
+it('repair does not keep a file public that an older server has removed meanwhile', async () => {
+  await scripted(withOlder, async (script, home, other, older) => {
+    await script.add(home, file, { ...share, ...factor(2, home, older) })
+    await goOffline(script, older)
+    await script.run(older.peer.unpin(file.root))
+    await script.wait(2 * gracePeriod)
+    expect([hasCopy(other, file), await stateOn(home)]).toEqual([true, 'public'])
+    await reconnect(script)
+    await script.wait(2 * minute)
+    expect(await statesOn(home, other, older)).toEqual(['private', 'private', 'private'])
+  })
+})
+
+it('an expiry writes no withdrawal, and the removal by a tab does', async () => {
+  await scripted({}, async (script, home, _, tab) => {
+    await script.restart(tab, () => tab.ipfs.isTab = tab.ipfs.unpinsLikeTab = true)
+    const records = () => [...home.ipfs.peer.context.withdrawals.records.all()]
+    await script.add(home, file, { ...share, expireAt: script.cluster.clock.now() + minute })
+    await script.wait(15 * minute)
+    expect([await stateOn(home), records()]).toEqual(['absent', []])
     await script.add(home, file, share)
-    await goOffline(script, laptop)
-    expect(await set(script, home, unshare)).toMatchObject({ outcome: 'changed', unconfirmed: [laptop.name] })
-    expect(await stateOn(other)).toBe('private')
+    await goOffline(script, tab)
+    await script.run(tab.peer.unpin(file.root))
+    await script.restart(tab, () => {})
+    await set(script, home, { name: 'written again' })
+    await reconnect(script)
+    expect([await stateOn(home), records()]).toMatchObject(['private', [{ isWithdrawn: true }]])
+    await script.run(tab.peer.pin(file.root, share))
+    await script.wait(minute)
+    expect(await stateOn(home)).toBe('public')
   })
 })
 
@@ -208,6 +273,7 @@ it('in a gap, servers publish, repair and unshare, and refuse what the missing c
     const spare = await uniqueFile('spare', 2)
     await script.add(home, file, share)
     await script.add(home, spare, factor(2, home, laptop))
+    other.ipfs.traits = ['public']
     for (const name of ['held', 'site']) await publish(home, name, '1', name === 'site')
     await dieInSync(script, home, laptop, {
       early: async () => [await script.run(laptop.peer.unpin(file.root)), await publish(laptop, 'held', '2')],

@@ -20,6 +20,7 @@ import { PrivateLinks } from '../../../src/features/sharing/private-links/privat
 import { PublicContent } from '../../../src/features/sharing/public-content.ts'
 import { ContentExchange } from '../../../src/network/exchange/content.ts'
 import { ServedBlocks } from '../../../src/network/exchange/served-blocks.ts'
+import type { ServerTrait } from '../../../src/network/monitor/metric.ts'
 import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
@@ -66,6 +67,8 @@ export class EmbeddedIpfs implements SimIpfs {
   gatewayUrl = ''
   /** Whether the next start serves the RPC methods through which tabs share. */
   sharesForTabs = true
+  /** What the peer reports about itself, besides that it writes withdrawals. */
+  traits: readonly ServerTrait[] = []
   /** Called with the peer of each start, before it starts. */
   onCreated: (peer: ClusterPeer<Replication>) => void = () => {}
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
@@ -150,6 +153,7 @@ export class EmbeddedIpfs implements SimIpfs {
         scrubInterval,
         lightPeer: this.isTab ? { keepEverywhere: true } : undefined,
         usedPinset: this.usedPinset,
+        traits: () => this.traits,
         tracker: { share: budget === 0 ? undefined : keepWithin(budget) }
       },
       (parts) => this.isTab ? undefined : new Replication(parts)

@@ -158,6 +158,7 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   memberKey: request('POST /members/key?if-new=true'),
   memberSet: request('POST /members/$MEMBER', { role: 'reader', force: true }),
   sharing: request('GET /sharing'),
+  unreached: request('GET /sharing/unreached'),
   links: request('GET /sharing/links'),
   linkCreate: request('POST /sharing/links', { cid: '$FILE' }),
   linkRevoke: request('DELETE /sharing/links/$LINK'),

@@ -18,6 +18,7 @@ import { askToConfirm } from '../lists/lists.ts'
 import { mentionJob } from './name-job.ts'
 import { warnOfLinks } from './removed-pins.ts'
 import { publishedPrefix } from './resolve.ts'
+import { mentionUnreached } from './unreached.ts'
 
 /** Prints the versions as JSON, or the summary as text. */
 export async function printVersions (
@@ -75,6 +76,7 @@ export async function removeNames (
     await mentionJob(context, name)
     await printUndo(context, name, async () => await undoArguments(context, name, removed))
   }
+  await mentionUnreached(context, { wasPublic: names.some(({ current }) => current.shared), isName: true })
 }
 
 /** Prints the command that restores removed versions, except for an upload token, which cannot restore. */

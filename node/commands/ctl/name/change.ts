@@ -16,6 +16,7 @@ import { printUndo, printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
 import { findGivenName, requireName } from '../lookup/requests.ts'
 import { meaningsOf, pathRemovalAdvice } from '../lookup/resolve.ts'
+import { mentionUnreached } from '../lookup/unreached.ts'
 import { effectsOf } from '../publish/before.ts'
 import { versionFlags } from '../publish/flags.ts'
 import { orShortVersion, reportVersion } from '../publish/outcome.ts'
@@ -197,7 +198,10 @@ With --path, it publishes a new version without that file or folder instead. Ear
     else if (version.cid === state.current.cid) {
       err(`Version ${versionId(next, versions)} is current now, and is ${next.shared ? 'shared' : 'not shared'}.\n`)
     }
-    if (version.cid === state.current.cid) await mentionJob(context, name)
+    if (version.cid === state.current.cid) {
+      await mentionJob(context, name)
+      await mentionUnreached(context, { wasPublic: version.shared, isName: next === undefined })
+    }
     if (out.encoding === 'text') await printUndo(context, name, () => version.cid)
   }
 })

@@ -5,12 +5,13 @@
 import { join } from 'node:path'
 import type { FormerChoice } from '../../../../src/cluster/former-pin-records.ts'
 import { addFormerPins, chooseForFormer, formerPins } from '../../../../src/cluster/former-pin-records.ts'
+import { withdrawnPinset } from '../../../../src/cluster/withdrawals/withdrawn-pinset.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'
 import { writeOut } from '../output.ts'
 import { readCrdtState, withStore } from '../state/crdt-store.ts'
-import { pinsetText } from '../state/export.ts'
+import { pinsetText, readWithdrawals } from '../state/export.ts'
 
 /**
  * Saves the pinset of the cluster that the peer is leaving. Exports it to `pins.json` in the backup folder `aside`, and
@@ -32,10 +33,11 @@ export async function saveFormerPins (
     async (store) =>
       await withStore(context, place, async (next) => {
         const state = await readCrdtState(context, store, config.consensus.crdt.datastoreNamespace)
-        await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state.pinset))
+        const pinset = withdrawnPinset(state.pinset, await readWithdrawals(context, store))
+        await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(pinset))
         const count = await doing(
           'saving the previous pinset',
-          async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, state.pinset.pins())
+          async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, pinset.pins())
         )
         if (choice !== undefined) await chooseForFormer(next, choice)
         return count

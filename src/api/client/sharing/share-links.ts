@@ -185,7 +185,5 @@ export const unshareNotes = (unconfirmed: readonly string[]): readonly string[] 
   unconfirmed.length === 0
     ? []
     : [
-      `The unshare has not reached ${
-        machines(unconfirmed)
-      } yet. Until it does, a gateway there may still serve the content.`
+      `This has not reached ${machines(unconfirmed)} yet. Until it does, a gateway there may still serve the content.`
     ]

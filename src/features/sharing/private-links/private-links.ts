@@ -14,6 +14,7 @@ import type { ClusterEvents } from '../../../cluster/cluster.ts'
 import { isTab, onlinePeers, profileOf } from '../../../cluster/members/peer-profile.ts'
 import { RecordExchange } from '../../../cluster/members/record-exchange.ts'
 import type { ClusterPeer } from '../../../cluster/peer.ts'
+import { mayServe } from '../../../cluster/withdrawals/withdrawals.ts'
 import type { Access } from '../public-content.ts'
 import { LinkSet } from './link-set.ts'
 import type { Delivery, LinkProtocolComponents, Openness } from './protocol.ts'
@@ -191,16 +192,19 @@ export class PrivateLinks implements Startable {
 
   /** Stores the changes, and sends them to the online servers. Returns the other servers that may serve links. */
   async #publish (): Promise<readonly Server[]> {
-    const { clock } = this.#peer.context
+    const { withdrawals, clock } = this.#peer.context
     const { version } = this.#links
     await this.#links.save()
     // The servers that take too long are reported as unconfirmed, and get the change in the background.
     await within(clock, deliveryTimeout, this.#tasks, async (options) => await this.#exchange.withAll(options))
       .catch(() => {})
+    const closed = new Set(withdrawals.servers().flatMap((server) => mayServe(server) ? [] : server.id.toString()))
     const servers = this.#otherServers().flatMap(({ id, name }): Server | [] => {
       const last = this.#deliveries.get(id.toString())
       const delivery = last !== undefined && last.version >= version ? last.delivery : undefined
-      return delivery === 'unsupported' || this.#isGoPeer(id) ? [] : { name: name || id.toString(), ...delivery }
+      const servesNoLinks = delivery === 'unsupported' || this.#isGoPeer(id)
+        || (delivery === undefined && closed.has(id.toString()))
+      return servesNoLinks ? [] : { name: name || id.toString(), ...delivery }
     })
     const verdicts = new Set(servers.map(({ isTrusted }) => isTrusted))
     if (verdicts.has(true) || !verdicts.has(false)) return servers

@@ -38,7 +38,7 @@ export class JobActions {
   readonly #sites: Site[] = []
   /** For each member, the CIDs of the versions whose unshare or removal its current process has applied. */
   readonly #ended = new Map<Member, Set<string>>()
-  /** The runs whose server could learn of the withdrawal when their upload ended, by request ID. */
+  /** The runs whose server had the withdrawal when their upload ended, by request ID. */
   readonly #forbidden = new Map<string, Member>()
   #requests = 0
 
@@ -125,14 +125,10 @@ export class JobActions {
     })
   }
 
-  /** A server cannot learn of a withdrawal if it is connected to others, and all of them have missed it too. */
+  /** A server that has missed the withdrawal may write a version, which becomes private later. */
   #mustRefuse (member: Member, { withdrawal }: Site): boolean {
-    if (withdrawal === undefined) return false
-    const peers = [...member.ipfs.peer.context.transport.connectedPeers()]
-    const connected = this.#cluster.members.filter(({ id }) => peers.some((peer) => peer.equals(id)))
-    const knows = (each: Member): boolean =>
-      each === withdrawal.author || withdrawal.versions.every((cid) => this.#ended.get(each)?.has(cid) === true)
-    return connected.length === 0 || [member, ...connected].some(knows)
+    const isEnded = (cid: string): boolean => this.#ended.get(member)?.has(cid) === true
+    return withdrawal !== undefined && (member === withdrawal.author || withdrawal.versions.every(isEnded))
   }
 
   /** Watches the pinset instead of the results, because a run can write its version and then fail or be killed. */

@@ -11,6 +11,7 @@ interface Facts {
   replay?: ReplayState
   missing?: number
   hasGap?: boolean
+  isOlderAway?: boolean
   isCutOff?: boolean
   isBehind?: boolean
   hasLost?: boolean
@@ -28,7 +29,12 @@ function peerWith (facts: Facts) {
     onProgress: () => () => {},
     replay: { state: facts.replay ?? 'idle', hasHeads: true, pinset }
   }, clock)
-  freshness.reportContact({ stage: facts.stage ?? 'heard', servers: [], isCutOff: () => facts.isCutOff === true })
+  freshness.reportContact({
+    stage: facts.stage ?? 'heard',
+    servers: [],
+    isCutOff: () => facts.isCutOff === true,
+    isOlderServerAway: () => facts.isOlderAway === true
+  })
   freshness.reportLag(facts.isBehind === true ? { state: 'behind', missing: 1, cause: undefined } : undefined)
   freshness.reportLoss(facts.hasLost === true)
   freshness.reportPartial({ isPartial: facts.isPartial === true, isUndecided: false })
@@ -58,29 +64,30 @@ const all = purposes.join(' ')
 /** The facts that put a peer into each state, and the purposes that it does not simply permit then. */
 const cases: Record<PinsetState, readonly [Facts, Readonly<Record<string, string>>]> = {
   current: [{}, {}],
-  receiving: [{ missing: 1 }, { soon: 'publish revise expose dropOrphans bill', no: 'repair repairShared report' }],
-  starting: [{ stage: 'starting' }, { wait: all, no: 'dropOrphans repair repairShared report bill', yes: 'read' }],
-  asking: [{ stage: 'asking' }, { wait: all, no: 'dropOrphans repair repairShared report bill' }],
+  receiving: [{ missing: 1 }, { soon: 'publish revise expose dropOrphans bill', no: 'repair report' }],
+  starting: [{ stage: 'starting' }, { wait: all, no: 'dropOrphans repair report bill', yes: 'read' }],
+  asking: [{ stage: 'asking' }, { wait: all, no: 'dropOrphans repair report bill' }],
   listWait: [
     { stage: 'listWait' },
-    { wait: 'publish revise expose release vouch', no: 'dropOrphans repair repairShared report bill' }
+    { wait: 'publish revise expose release vouch', no: 'dropOrphans repair report bill' }
   ],
   catchingUp: [
     { replay: 'running' },
-    { wait: all, no: 'dropOrphans repair repairShared report bill', yes: 'withdraw' }
+    { wait: all, no: 'dropOrphans repair report bill', yes: 'withdraw' }
   ],
   stalled: [{ replay: 'stalled' }, { no: all, ask: 'read add', soon: 'publish revise', yes: 'withdraw collect' }],
   behind: [
     { isBehind: true },
-    { soon: 'publish revise', no: 'expose release dropOrphans repair repairShared vouch report bill' }
+    { soon: 'publish revise', no: 'expose release dropOrphans repair vouch report bill' }
   ],
-  gap: [{ missing: 1, hasGap: true }, { no: 'revise expose dropOrphans report bill' }],
+  gap: [{ missing: 1, hasGap: true }, { no: 'revise dropOrphans report bill' }],
   heldGap: [
     { replay: 'stalled', hasGap: true },
-    { no: all, ask: 'read add', unheld: 'publish rewrite vouch', yes: 'withdraw collect repair repairShared' }
+    { no: all, ask: 'read add', unheld: 'publish rewrite expose vouch', yes: 'withdraw collect repair' }
   ],
-  cutOff: [{ stage: 'alone', isCutOff: true }, { no: 'expose dropOrphans repairShared bill' }],
-  lost: [{ hasLost: true }, { no: 'revise expose release repairShared vouch bill' }],
+  cutOff: [{ stage: 'alone', isCutOff: true }, { no: 'dropOrphans bill' }],
+  olderAway: [{ isOlderAway: true }, { no: 'expose' }],
+  lost: [{ hasLost: true }, { no: 'revise release vouch bill' }],
   partial: [
     { isPartial: true },
     { no: all, ask: 'read add rewrite expose remove', yes: 'publish withdraw collect release' }
@@ -92,7 +99,9 @@ describe.for(pinsetStates)('in the state %s', (state) => {
 
   it('no other state applies', () => {
     const { freshness } = peerWith(facts)
-    expect(pinsetStates.filter((each) => freshness.is(each))).toEqual([state])
+    expect(pinsetStates.filter((each) => freshness.is(each))).toEqual(
+      state === 'olderAway' ? ['current', state] : [state]
+    )
   })
 
   it.for(purposes)('the guard for %s follows the policy', async (purpose) => {

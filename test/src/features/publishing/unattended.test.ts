@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { AddEntry } from '../../../../src/content/adder/adder.ts'
 import type { Names, NameSource, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { EditingCluster, factors } from '../editing/editing-cluster.ts'
@@ -62,47 +62,39 @@ describe('an unattended publish', () => {
     expect((await laptop.get('docs'))?.versions).toMatchObject([{ shared: false }])
   })
 
-  it('does not undo an unshare that its server has missed', async () => {
-    const { cluster, laptop, home, job, isolate, reconnect } = await servers(3, { share: true })
-    await isolate()
-    await cluster.run(home.unshare('docs'))
-    await expect(job()).rejects.toThrow('in contact with no other server')
-    await reconnect()
-    await expect(job()).rejects.toThrow('never shares a name')
-    expect((await laptop.get('docs'))?.versions).toMatchObject([{ shared: false }])
-  })
+  it.each(['unshare', 'remove'] as const)(
+    'is private once its server has the %s that it has missed',
+    async (method) => {
+      const { cluster, laptop, home, job, isolate, reconnect } = await servers(3, { share: true })
+      await isolate()
+      await cluster.run(home[method]('docs'))
+      const { version } = await job()
+      await reconnect()
+      for (const names of [laptop, home]) {
+        await cluster.until(async () =>
+          expect((await names.get('docs'))?.current).toEqual({ ...version, shared: false })
+        )
+      }
+      await expect(job()).rejects.toThrow('never shares a name')
+      await cluster.run(laptop.publish('docs', folder('by hand'), { share: true }))
+      await cluster.until(async () => expect((await home.get('docs'))?.current.shared).toBe(true))
+    }
+  )
 
   it('does not undo an unshare that two servers have confirmed in another partition', async () => {
     const { cluster, laptop, home, job, reconnect } = await servers(4, { share: true })
     const ids = cluster.members.map(({ id }) => id)
-    cluster.network.partition(ids.slice(0, 3), ids.slice(3))
-    await cluster.run(cluster.clock.sleep(100_000))
-    expect(await job(folder('while one is offline'))).toMatchObject({ changed: true })
-    await reconnect()
-    await cluster.run(cluster.clock.sleep(100_000))
     cluster.network.partition(ids.slice(0, 2), ids.slice(2))
     await cluster.run(cluster.clock.sleep(100_000))
     await cluster.run(home.unshare('docs'))
-    await expect(job()).rejects.toThrow('2 servers are offline')
+    expect(await job()).toMatchObject({ changed: true })
     await reconnect()
     await cluster.until(async () => expect((await laptop.get('docs'))?.current.shared).toBe(false))
   })
 
-  it('does not undo a removal that happened while its server slept', async () => {
-    const { cluster, laptop, home, job, isolate, reconnect } = await servers(2)
+  it.each([true, false])('goes on while the other server is away (shared: %s)', async (share) => {
+    const { job, isolate } = await servers(2, { share })
     await isolate()
-    await cluster.run(home.remove('docs'))
-    const { now } = cluster.clock
-    vi.spyOn(cluster.clock, 'now').mockImplementation(() => now() + 3_600_000)
-    await expect(job()).rejects.toThrow('in contact with no other server')
-    await reconnect()
-    await expect(job()).rejects.toThrow('never creates a name')
-    expect(await laptop.get('docs')).toBeUndefined()
-  })
-
-  it('goes on storing private versions on a server that has stayed awake while the other one left', async () => {
-    const { job, isolate } = await servers(2)
-    await isolate()
-    expect(await job()).toMatchObject({ changed: true })
+    expect(await job()).toMatchObject({ changed: true, version: { shared: share } })
   })
 })

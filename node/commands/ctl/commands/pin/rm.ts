@@ -1,11 +1,12 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../../src/api/client/many.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
-import { asText, type JsonObject } from '../../../../../src/base/encoding/go/json.ts'
+import { asObject, asText, type JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../../src/base/format-list.ts'
 import { pinReplicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
 import type { PinReplication } from '../../../../../src/features/repair/reconciler/report.ts'
+import { shareKey } from '../../../../../src/model/pin/sharing.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, type CommandContext, type CtlContext, toggle, UsageError } from '../../command.ts'
 import { parseTarget } from '../../ids.ts'
@@ -20,6 +21,7 @@ import {
 } from '../../lists/lists.ts'
 import { nameOfPin, warnOfLinks } from '../../lookup/removed-pins.ts'
 import { namesNote, pathRemovalAdvice, resolvePins } from '../../lookup/resolve.ts'
+import { mentionUnreached } from '../../lookup/unreached.ts'
 import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
@@ -42,13 +44,17 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
   }, context)
 }
 
+const isPublic = (pin: JsonObject): boolean => asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] === pin['cid']
+
 /** Removes pins. `pinswarm` then names the removed ones and says how to undo that, even if others have failed. */
 async function removePins (context: CommandContext<typeof waitFlags>, targets: readonly string[]): Promise<void> {
   const { client, flags, out, err, program, signal } = context
   const titles = new Map<string, string>()
+  let wasPublic = false
   const unpin = async (target: string): Promise<JsonObject> => {
     const pin = await client.unpin(target, { signal })
     const cid = asText(pin['cid'], 'cid')
+    wasPublic ||= isPublic(pin)
     titles.set(cid, nameOfPin(pin) || cid)
     return pin
   }
@@ -57,7 +63,7 @@ async function removePins (context: CommandContext<typeof waitFlags>, targets: r
     if (titles.size === 0 || !isPinswarm(program) || out.encoding === 'json') return
     err(`Removed ${printable(shortList(titles.values()))}.\n`)
     err(`To undo, run: ${context.sameMachine} pin restore ${printable([...titles.keys()].join(' '))}\n`)
-  })
+  }).finally(async () => await mentionUnreached(context, { wasPublic, isName: false }))
 }
 
 /** Removes the published names and the pins that the arguments select. */
@@ -134,13 +140,18 @@ removed while a reconciler was changing their holders. To keep one of them, add 
     if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')
     await warnOfLinks(context, pins.map(({ cid }) => cid))
     if (!flags.yes && !await askToConfirm(`Unpin ${plural(pins.length, 'CID')}?`, context)) return
+    let wasPublic = false
     await processItems({
       items: pins,
       problems: problemsOf(list),
       titleOf: ({ cid }) => cid,
       words: ['unpinned', 'not in the pinset'],
-      change: async ({ cid }) => await client.unpin(cid, { signal }).catch(absent)
-    }, context)
+      change: async ({ cid }) => {
+        const pin = await client.unpin(cid, { signal }).catch(absent)
+        wasPublic ||= pin !== undefined && isPublic(pin)
+        return pin
+      }
+    }, context).finally(async () => await mentionUnreached(context, { wasPublic, isName: false }))
   }
 })
 

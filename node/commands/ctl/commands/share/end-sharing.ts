@@ -29,6 +29,7 @@ import {
 } from '../../../../../src/features/sharing/titles.ts'
 import { type CtlContext, isForPerson } from '../../command.ts'
 import { failOn } from '../../lists/lists.ts'
+import { mentionUnreached } from '../../lookup/unreached.ts'
 import { addressesOf } from './ipns.ts'
 import { type MovedLinks, movedLinks, unrelatedNotes } from './moved-links.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'
@@ -235,10 +236,15 @@ export async function endSharing (
       ...exposureNotes(info)
     ])
   }
+  const isName = [...results].some(([target, changed]) =>
+    changed && publishedName(target) !== undefined && innerPath(target) === ''
+  )
+  await mentionUnreached(context, { wasPublic: false, isName })
   failOn([
     ...failures(failed, 'file'),
     ...failures(requested.size - revoked.size, 'link'),
     ...remaining.length === 0 ? [] : ['another link still opens the content'],
+    ...unreached.size === 0 ? [] : ['a server that may have a gateway has yet to receive the unshare'],
     ...unconfirmed.size === 0 ? [] : ['a server has yet to receive the revocation']
   ], 'was unshared')
 }

@@ -30,10 +30,10 @@ export const unshare = command({
 everything below it, and the links to the same content at other paths of that name, such as those from before a move. With a private link, revokes only that link.
 
 Connected machines stop serving the content within seconds, and end running downloads. Copies that others have already
-made remain. If another shared file or private link still opens the content, or a server has not confirmed a revocation, the command
+made remain. If another shared file or private link still opens the content, or a server that may have a gateway is out of reach, the command
 names it, and exits with 1. A link of another name that opens only some of the files gets a warning.
 
-If no other server confirms the end of a public link, the exit code is 1 too. The contacted server then applies the unshare again once it has caught up.`,
+An unshare is final: servers that are offline apply it when they return, and only another share ends it.`,
   examples: [
     ['unshare photos', 'end all links to a file'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
