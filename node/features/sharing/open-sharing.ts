@@ -1,8 +1,6 @@
 /** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
-import { sharingApi } from '../../../src/api/definitions/sharing.ts'
-import { handle } from '../../../src/api/routes/handle.ts'
 import { linkRoutes } from '../../../src/api/routes/links.ts'
-import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
+import { sharingRoutes, unreachedRoutes } from '../../../src/api/routes/sharing.ts'
 import type { TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
 import { serverLinks } from '../../../src/api/sharing/server-links.ts'
 import type { ComponentLogger, Startable } from '../../../src/base/component.ts'
@@ -153,10 +151,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     tabHost: () => tabHost,
     routes: [
       ...sharingRoutes(info),
-      handle(sharingApi.unreached, async ({ request: { signal } }) => ({
-        servers: (await unreachedServers(peer.context, { signal })).servers
-          .map(({ name, mayServe, hasJobs }) => ({ name, may_serve: mayServe, has_jobs: hasJobs }))
-      })),
+      ...unreachedRoutes(async (abort) => (await unreachedServers(peer.context, abort)).servers),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
       ...ipns.routes,
       ...linkRoutes(service)

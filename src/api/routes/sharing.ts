@@ -1,5 +1,6 @@
-/** The route that describes how shared pins are served. */
+/** The routes that describe how shared pins are served, and which servers lack a withdrawal. */
 import type { AbortOptions } from '../../base/component.ts'
+import type { UnreachedServer } from '../../features/editing/unreached.ts'
 import type { SharingInfo } from '../definitions/sharing.ts'
 import { sharingApi } from '../definitions/sharing.ts'
 import { handle } from './handle.ts'
@@ -10,4 +11,16 @@ export const sharingRoutes = (
   info: (host: string | null, options: AbortOptions) => Promise<SharingInfo>
 ): readonly RestRoute[] => [
   handle(sharingApi.sharing, async ({ request }) => await info(request.headers.get('host'), { signal: request.signal }))
+]
+
+export const unreachedRoutes = (
+  list: (options: AbortOptions) => Promise<readonly UnreachedServer[]>
+): readonly RestRoute[] => [
+  handle(sharingApi.unreached, async ({ request: { signal } }) => ({
+    servers: (await list({ signal })).map(({ name, mayServe, hasJobs }) => ({
+      name,
+      may_serve: mayServe,
+      has_jobs: hasJobs
+    }))
+  }))
 ]

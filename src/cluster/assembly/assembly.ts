@@ -62,8 +62,9 @@ import { statelessTracker } from '../tracker/stateless.ts'
 import { usedPinsetHandlers } from '../used/handlers.ts'
 import { savedView, unallocatable } from '../used/partial-components.ts'
 import { UsedPinset } from '../used/used-pinset.ts'
+import { ReplicatedWithdrawals } from '../withdrawals/replicated-withdrawals.ts'
 import { WithdrawalSet } from '../withdrawals/withdrawal-set.ts'
-import { type OtherServer, Withdrawals } from '../withdrawals/withdrawals.ts'
+import type { OtherServer } from '../withdrawals/withdrawals.ts'
 import { type WithdrawnConsensus, withdrawnConsensus } from '../withdrawals/withdrawn-pinset.ts'
 import { peerEvents } from './peer-events.ts'
 import { peersetMonitor } from './peerset-monitor.ts'
@@ -360,7 +361,7 @@ function createContext (
   if (used !== undefined) freshness.reportPartial(used)
   const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock, isTab, used })
   const peer = { self, options, transport, consensus, freshness, monitor, scale, rpc, clock, log }
-  const withdrawals = new Withdrawals({ ...peer, records, servers, pinset: made.server })
+  const withdrawals = new ReplicatedWithdrawals({ ...peer, records, servers, pinset: made.server })
   const metrics = new MetricsPublisher({
     self,
     options,

@@ -16,6 +16,7 @@ import type { Pin } from '../../model/pin/pin.ts'
 import { isShared, unshared } from '../../model/pin/sharing.ts'
 import type { Consensus, PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import { ifUnchanged } from '../../pinset/consensus/crdt/reconciliation.ts'
+import { forwardedMembers } from '../../pinset/consensus/forwarded-log.ts'
 import { OverlaidPinset } from '../../pinset/reader/overlaid-pinset.ts'
 
 export interface DeferredAdd {
@@ -66,10 +67,7 @@ export class DeferredAdds {
       log: {
         pinset: this.#pinset,
         saved: saved && Object.assign(new OverlaidPinset(saved), { entries: this.#pinset.entries }),
-        reconciliation: shared.log.reconciliation,
-        settled: async (cid) => await shared.log.settled(cid),
-        ...shared.log.confirm && { confirm: shared.log.confirm.bind(shared.log) },
-        ...shared.log.writable && { writable: shared.log.writable.bind(shared.log) },
+        ...forwardedMembers(shared.log),
         put: async (pin, options) => {
           if (!this.has(pin.cid)) return await shared.log.put(pin, options)
           if (options?.unlessExists === true) return

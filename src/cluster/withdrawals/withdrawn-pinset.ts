@@ -15,6 +15,7 @@ import { belongsToName } from '../../model/pin/versions.ts'
 import { targetsOf } from '../../model/pin/withdrawal.ts'
 import type { ChangeOptions, Consensus, PinLog, PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import { ifUnchanged } from '../../pinset/consensus/crdt/reconciliation.ts'
+import { forwardedMembers } from '../../pinset/consensus/forwarded-log.ts'
 import type { PinsetReader, PinsFilter } from '../../pinset/reader/pinset.ts'
 import type { WithdrawalSet } from './withdrawal-set.ts'
 
@@ -124,7 +125,8 @@ export function withdrawnConsensus (
   const expectedOf = (options?: ChangeOptions): Pin | undefined =>
     records.version > 0 ? options?.unlessChanged : undefined
   const shown = replacing(consensus, {
-    log: replacing(log, {
+    log: {
+      ...forwardedMembers(log),
       pinset: withdrawnPinset(log.pinset, records),
       put: async (pin, options) => {
         const expected = expectedOf(options)
@@ -134,7 +136,7 @@ export function withdrawnConsensus (
         const expected = expectedOf(options)
         await log.delete(cid, options && expected ? await stored(options, expected) : options)
       }
-    })
+    }
   })
   return { consensus: shown, stored: log, voided, report }
 }

@@ -147,7 +147,7 @@ class EditRequest {
       .flat()
     await withdrawals.withdraw(targets)
     const isShare = roots.some((root) => mark === root.cid.toString() && !belongsToName(root))
-    const share = isShare && mark !== null ? await withdrawals.share([mark], abort) : undefined
+    const share = isShare && mark !== null ? await withdrawals.share(mark, abort) : undefined
     return {
       targets,
       share,

@@ -50,7 +50,7 @@ export class MarkSweeper {
     if (!mayRewrite(peer)) return this.#seenAt.clear()
     await this.#withdrawReappeared(abort)
     const [now, due] = [monotonicTime(clock), [] as string[]]
-    for (const target of [...pinset.voided]) {
+    for (const target of Array.from(pinset.voided)) {
       // A mark that arrives during the read adds its target again.
       pinset.voided.delete(target)
       if (!withdrawals.isWithdrawn(target) || (await markedPins(pinset.stored.pinset, target, abort)).length === 0) {
@@ -72,7 +72,7 @@ export class MarkSweeper {
     const { self, monitor, consensus: { trust } } = this.#peer
     const own = self.toString()
     const before = onlineServers(monitor).filter((id) =>
-      id.toString() < own && trust.isTrusted(id) && withdraws(this.#peer, id)
+      id.toString() < own && trust.isTrusted(id) && withdraws(monitor, id)
     )
     return Math.min(2 * before.length, maxRank)
   }

@@ -88,9 +88,13 @@ export function nameService (
     if (share === true) await freshness.require('expose', { signal })
   }
 
-  /** Returns true if a name is shared or has been. Any other name of an upload token gets no withdrawal. */
+  /** Returns true if a name is shared, or has been. */
   const wasShared = (name: string, state: NameState | undefined): boolean =>
     withdrawals.records.get(versionPrefix + name) !== undefined || state?.versions.some(({ shared }) => shared) === true
+
+  /** A name of an upload token that was never shared gets no withdrawal, so that the token cannot fill the disks. */
+  const targetsOfName = (name: string, state: NameState | undefined, isLimited = false): readonly string[] =>
+    !isLimited || wasShared(name, state) ? [versionPrefix + name] : []
 
   /** Withdrawals are never refused and never deleted, so an upload token can share only so many names. */
   function requireShareable (name: string, state: NameState | undefined, { quota }: PublishRestrictions): void {
@@ -128,7 +132,7 @@ export function nameService (
       await catchUp(components, 'publish', { signal, target: { pinName: versionPrefix + name } })
       if (isUnattended) await requireUnattended({ share: options.share, signal })
       const isExplicit = options.share === true && !isUnattended
-      const share = isExplicit ? await withdrawals.share([versionPrefix + name], { signal }) : undefined
+      const share = isExplicit ? await withdrawals.share(versionPrefix + name, { signal }) : undefined
       // An edit keeps the other paths of the current version, which a missing version may have removed.
       const objection = source.kind === 'edit' && options.share === true
         ? await freshness.objection('revise', { signal })
@@ -217,10 +221,9 @@ export function nameService (
             { errorCode: 'name_encrypted' }
           )
         }
-        const isRecorded = isLimited !== true || wasShared(state.name, state)
         const [only] = rest === undefined ? [] : removed
         await withdrawals.withdraw(
-          only ? targetsOfVersion(state, only) : isRecorded ? [versionPrefix + state.name] : []
+          only ? targetsOfVersion(state, only) : targetsOfName(state.name, state, isLimited)
         )
         // Remove the oldest version first, so that an interrupted removal does not make an old version current.
         for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
@@ -231,9 +234,10 @@ export function nameService (
       const name = parseName(given)
       await requireWriter(components, { signal })
       await log.settled()
-      const [state, targets] = [await reader.get(name, { signal }), [versionPrefix + name]]
+      const state = await reader.get(name, { signal })
+      const targets = targetsOfName(name, state, isLimited)
       // The withdrawal waits neither for a sync nor for a publish, which then fails.
-      if (isLimited !== true || wasShared(name, state)) await withdrawals.withdraw(targets)
+      await withdrawals.withdraw(targets)
       const { unconfirmed, failure } = await locked(
         name,
         'withdraw',

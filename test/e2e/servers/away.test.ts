@@ -4,7 +4,7 @@ import { createWithGateway, sharedMachines } from './support.ts'
 
 const machines = sharedMachines()
 
-test('an offline add makes no file public again, and an offline unshare is applied later', async () => {
+test('a laptop that is away refuses nothing, and makes nothing public again', async () => {
   const [home, laptop] = [await createWithGateway(machines, 'home'), await machines.create('laptop')]
   await home.start()
   await laptop.start('join', await home.invite())
@@ -17,18 +17,24 @@ test('an offline add makes no file public again, and an offline unshare is appli
     }
   })
   await laptop.stop()
-  await expect(home.pinswarm('unshare removed')).rejects.toThrow('A gateway on laptop may still serve it')
+  // The laptop has no gateway.
+  expect(await home.pinswarm('unshare removed')).toContain('is no longer shared')
   await home.pinswarm(`pin rm ${removed}`)
-  await home.stop()
+  await home.stop('SIGKILL')
 
   await laptop.start()
   await laptop.add('removed')
-  await expect(laptop.pinswarm(`pin set --set-name other ${kept}`)).rejects.toThrow('pinswarm peers rm')
-  await expect(laptop.pinswarm('unshare kept')).rejects.toThrow(
-    /exited with 1: .*A gateway on home may still serve it/s
-  )
+  await laptop.pinswarm(`pin set --set-name other ${kept}`)
+  await expect(laptop.pinswarm('unshare other')).rejects.toThrow(/exited with 1: .*a gateway on home may serve it/s)
+  await laptop.stop()
+  const exported = (await laptop.pinswarm('service state export')).trim().split('\n')
+  expect(exported.filter((line) => line.includes('pinswarm.share'))).toEqual([expect.stringContaining(removed)])
 
+  await laptop.start()
   await home.start()
-  await expect.poll(home.files, { timeout: 180_000 }).toEqual(['kept', 'removed'])
-  for (const cid of [removed, kept]) await expect.poll(async () => (await home.visit(`/ipfs/${cid}`)).status).toBe(404)
+  await expect.poll(home.files, { timeout: 180_000 }).toEqual(['other', 'removed'])
+  expect((await home.visit(`/ipfs/${removed}`)).status).toBe(404)
+  await expect.poll(async () => (await home.visit(`/ipfs/${kept}`)).status).toBe(404)
+  await home.pinswarm('share removed')
+  await expect.poll(async () => (await home.visit(`/ipfs/${removed}`)).status).toBe(200)
 })

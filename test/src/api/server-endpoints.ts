@@ -14,7 +14,7 @@ import { raftRoutes } from '../../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../../src/api/routes/rewards.ts'
 import { settingsRoutes } from '../../../src/api/routes/settings.ts'
-import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
+import { sharingRoutes, unreachedRoutes } from '../../../src/api/routes/sharing.ts'
 
 /**
  * The endpoints of every peer, plus the Raft, replication and rewards endpoints that only servers have. Their handlers are never
@@ -30,6 +30,7 @@ export const serverEndpoints = [
     ...nameRoutes,
     ...memberListRoutes(undefined as never),
     ...sharingRoutes(undefined as never),
+    ...unreachedRoutes(undefined as never),
     ...linkRoutes({} as never),
     ...raftRoutes(undefined as never),
     ...replicationRoutes({} as never),

@@ -68,7 +68,8 @@ export const restTable: readonly Row[] = [
     GET /rewards/epochs/:epoch/records, GET /rewards/epochs/:epoch/file, GET /rewards/peers/:peer/balance,
     GET /rewards/statements, GET /rewards/statement-preview, GET /rewards/statements/:statement,
     GET /rewards/statements/:statement/file, GET /history, GET /history/storage, GET /health/alerts/active, GET /jobs,
-    GET /settings, GET /archive/:cid, GET /tickets/:cid, GET /sharing/gateway, GET /names/:name/progress
+    GET /settings, GET /archive/:cid, GET /tickets/:cid, GET /sharing/gateway, GET /names/:name/progress,
+    GET /sharing/unreached
   `
   ),
   row([...open, ...users, 'read', 'prefix'], 'POST /sharing/parents'),
