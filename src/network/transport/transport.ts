@@ -161,6 +161,11 @@ export interface Transport extends Startable {
    * and their pubsub messages. This method is optional.
    */
   refuse?: (isRefused: (peer: PeerId) => boolean) => void
+  /**
+   * Returns the time in ms since any data last arrived from a peer. Returns undefined if the peer is not connected, or
+   * if its connection does not acknowledge data, so that a slow peer would seem silent. @internal
+   */
+  silenceOf?: (peer: PeerId) => number | undefined
   /** Closes all connections to a peer. @internal */
   disconnect?: (peer: PeerId) => Promise<void>
   /** Keeps a protected peer from being dialed again when its current connection closes. @internal */

@@ -32,6 +32,7 @@ import type { PeerNode } from './node.ts'
 import { createNode, defaultHighWater, limitConnections } from './node.ts'
 import { clearLeftoverTimers } from './patches/leftover-timers.ts'
 import { supportManyConnections } from './patches/many-connections.ts'
+import { silenceOf } from './patches/yamux-window.ts'
 import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
@@ -376,6 +377,12 @@ class NodeTransport implements Libp2pTransport {
     if (this.#connections.isProtected(peer) || peer.equals(this.peerId)) return
     this.#connections.protect(peer)
     void this.#tasks.track(this.#tag(peer))
+  }
+
+  silenceOf (peer: PeerId): number | undefined {
+    const used = this.#connections.to(peer)
+    if (used === undefined || silenceOf(used) === Infinity) return undefined
+    return Math.min(silenceOf(used), ...this.node.getConnections(peer).map(silenceOf))
   }
 
   async disconnect (peer: PeerId): Promise<void> {

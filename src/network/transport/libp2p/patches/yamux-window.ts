@@ -57,7 +57,7 @@ export const windowMembers = [
 /** The monotonic time at which each muxer last received data. */
 const receivedAt = new WeakMap<object, number>()
 
-/** Returns the time in ms since a connection last received data, or Infinity if that is unknown. */
+/** Returns the time in ms since a connection last received data, or Infinity if it does not use yamux. */
 export const silenceOf = (connection: Connection): number =>
   performance.now() - (receivedAt.get((connection as { muxer?: object }).muxer ?? connection) ?? -Infinity)
 
@@ -67,6 +67,7 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
   factory.createStreamMuxer = (connection) => {
     const created = create(connection)
     needMembers('@libp2p/yamux', created, ['streams', '_newStream'])
+    receivedAt.set(created, performance.now())
     connection.addEventListener('message', () => receivedAt.set(created, performance.now()))
     const inner = created as unknown as Internals
     const newStream = inner._newStream.bind(inner)
