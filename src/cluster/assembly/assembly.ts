@@ -49,6 +49,7 @@ import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
 import type { Reachability } from '../members/reachability.ts'
+import { SilenceWatch } from '../members/silence.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
 import { MetricsWait } from '../pins/metrics-wait.ts'
@@ -124,7 +125,7 @@ export function assemblePeer<Replication extends ReplicationService> (
   const resolved = resolveOptions(chosen)
   const leastMetricTtl = (): number => Math.max(resolved.leastMetricTtl(), rest()?.isResting === true ? restingTtl : 0)
   const handlers: RpcHandlers = { ...components.handlers }
-  const { context, metrics, holders, deferred, used } = createContext(
+  const { context, metrics, holders, deferred, used, silence } = createContext(
     components,
     { ...resolved, leastMetricTtl },
     hooks,
@@ -145,6 +146,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     ...context,
     consensus: savedView(consensus),
     locate: discovery?.locate.bind(discovery),
+    silence,
     store: components.store,
     onChange: (member) => {
       connection.classify(member.id)
@@ -316,7 +318,8 @@ function createContext (
   readonly metrics: MetricsPublisher,
   readonly holders: Holders,
   readonly deferred: DeferredAdds | undefined,
-  readonly used: UsedPinset | undefined
+  readonly used: UsedPinset | undefined,
+  readonly silence: SilenceWatch
 } {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
@@ -355,8 +358,8 @@ function createContext (
   })
   monitor.setPolicy?.(scale)
   transport.adaptTo?.(scale)
-  const calls = createRpcClient({ transport, local, clock })
-  const rpc = tracing?.rpc(calls) ?? calls
+  const silence = new SilenceWatch({ transport, clock, rpc: createRpcClient({ transport, local, clock }) })
+  const rpc = tracing?.rpc(silence.rpc) ?? silence.rpc
   const freshness = new Freshness(consensus, clock)
   if (used !== undefined) freshness.reportPartial(used)
   const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock, isTab, used })
@@ -427,7 +430,7 @@ function createContext (
     admission: components.admission,
     isExternal: components.isExternal
   }
-  return { metrics, holders, deferred, used, context }
+  return { metrics, holders, deferred, used, silence, context }
 }
 
 const adderComponents = (

@@ -24,7 +24,7 @@ import { Reachability, recheckInterval } from './reachability.ts'
 
 export type MembersComponents =
   & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
-  & Pick<ProbesComponents, 'locate'>
+  & Pick<ProbesComponents, 'locate' | 'silence'>
   & {
     /** @internal */
     readonly scale: ClusterScale,

@@ -11,10 +11,12 @@ import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import { isConnected, validMetric } from './peer-profile.ts'
+import type { SilenceWatch } from './silence.ts'
 
 export interface ProbesComponents extends Pick<PeerContext, 'transport' | 'monitor' | 'rpc' | 'clock'> {
   /** Looks up the addresses of a peer, and returns true if it found any. Only a tab needs it, because it has no DHT. */
   readonly locate?: ((peer: PeerId, options: AbortOptions) => Promise<boolean>) | undefined
+  readonly silence?: Pick<SilenceWatch, 'isAlive'> | undefined
 }
 
 /** Time in ms within which a connected peer must respond. */

@@ -19,6 +19,8 @@ interface Components extends ProbesComponents, Pick<PeerContext, 'self'> {
 const reconnectGrace = 2_000
 /** Time in ms within which a connection closes after its end was announced. */
 const closingTime = 15_000
+/** Time in ms for which data from a peer shows that it is still there. The uploads of a series thus need no probes. */
+const heardTime = 250
 /** Interval in ms at which a hub probes the unresponsive peers whose ping is still valid, and their number at a time. */
 export const recheckInterval = 60_000
 const concurrentProbes = 64
@@ -53,12 +55,15 @@ export class Reachability {
   }
 
   /**
-   * Returns whether an upload can reach a peer, or undefined if only `contact` can tell. In a large cluster, a connection
-   * is not enough, because the metrics of a machine that has lost power outlive it.
+   * Returns whether an upload can reach a peer, or undefined if only `contact` can tell. A connection is not enough,
+   * because it outlives a machine that has lost power or is suspended.
    */
   knownReachability (peer: PeerId): boolean | undefined {
     const { self, transport, scale } = this.#components
-    if (peer.equals(self) || (!scale.isLarge && isConnected(transport, peer))) return true
+    if (peer.equals(self)) return true
+    if (!scale.isLarge && isConnected(transport, peer)) {
+      return (transport.silenceOf?.(peer) ?? 0) <= heardTime ? true : undefined
+    }
     return this.#probes.hasFailed(peer) ? false : undefined
   }
 
@@ -66,7 +71,12 @@ export class Reachability {
   async contact (peer: PeerId, options: AbortOptions): Promise<boolean> {
     const known = this.knownReachability(peer)
     if (known !== undefined) return known
-    if (this.#components.scale.isLarge) return await this.#probe(peer, options)
+    const { transport, scale, silence } = this.#components
+    if (scale.isLarge) return await this.#probe(peer, options)
+    if (silence !== undefined && isConnected(transport, peer)) {
+      if (!await silence.isAlive(peer, options)) return false
+      if (isConnected(transport, peer)) return true
+    }
     // A failure does not change the member's state, because a peer that cannot be dialed from here may be online.
     if (!this.#isOffline(peer)) return await this.#probes.probe(peer, options)
     const isReached = await this.refuseOffline(peer, options).then(() => true, () => false)

@@ -27,7 +27,7 @@ export function choosingResponsive (
 ): ChoosePeers {
   // Such an upload goes to all servers, so none can be replaced. Sending the blocks contacts them.
   if (isEverywhere(pin) && !isLarge) return choose
-  return (fitOf) => {
+  return (fitOf, onContact) => {
     const results = new Map<string, boolean>()
     const resultOf = (peer: PeerId): boolean | undefined =>
       results.get(peer.toString()) ?? reachability.knownReachability(peer)
@@ -51,8 +51,11 @@ export function choosingResponsive (
       const silent = isLarge ? [] : first.filter((peer) => resultOf(peer) === false)
       return union(chosen, silent).slice(0, Math.max(chosen.length, pin.replicationFactorMax))
     }
-    // Stay synchronous if possible, so that the space is reserved before a concurrent upload is allocated.
+    // Report the choice synchronously, so that the space is reserved before a concurrent upload is allocated.
     const choice = choose(fitOf)
-    return 'then' in choice || choice.some((peer) => resultOf(peer) !== true) ? replaceSilent(choice) : choice
+    if ('then' in choice) return replaceSilent(choice)
+    if (choice.every((peer) => resultOf(peer) === true)) return choice
+    onContact?.(choice)
+    return replaceSilent(choice)
   }
 }

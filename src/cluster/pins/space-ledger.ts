@@ -97,6 +97,17 @@ export class SpaceLedger {
     for (const [id, stat] of stats) free.set(id, Number(freeSpaceOf(stat)))
     const now = monotonicTime(clock)
     this.#sweep(now)
+    const transfer = { endsAt: now + Math.min(longestTransfer, size / assumedSpeed) }
+    const holders = new Set<string>()
+    const reserveOn = (peers: readonly PeerId[]): void => {
+      for (const id of peers.map(String).filter((each) => !holders.has(each))) {
+        const entry = this.#reserved.get(id) ?? { bytes: 0, list: [] }
+        entry.bytes += size
+        entry.list.push({ size, free: free.get(id) ?? 0, transfer })
+        this.#reserved.set(id, entry)
+        holders.add(id)
+      }
+    }
     const choice = choose((peer) => {
       const id = peer.toString()
       const left = free.get(id) ?? Infinity
@@ -104,21 +115,14 @@ export class SpaceLedger {
       const { bytes = 0, list = [] } = this.#reserved.get(id) ?? {}
       // Subtract the reservations from the free space that the peer had before the transfers began. Its current free
       // space already excludes the bytes that have arrived, so these would be subtracted twice.
-      return Math.max(left, list[0]?.free ?? 0) - bytes < size ? fit.reserved : fit.free
-    })
+      return Math.max(left, list[0]?.free ?? 0) - bytes < (holders.has(id) ? 0 : size) ? fit.reserved : fit.free
+    }, reserveOn)
     // Use `await` only if `choose` returned a promise. An `await` lets other code run, which could allocate a
     // concurrent upload before this reservation is made.
     const chosen = choice instanceof Promise ? await choice : choice
-    const transfer = {
-      endsAt: upload?.aborted === false ? Infinity : now + Math.min(longestTransfer, size / assumedSpeed)
-    }
+    if (upload?.aborted === false) transfer.endsAt = Infinity
     upload?.addEventListener('abort', () => transfer.endsAt = monotonicTime(clock), { once: true })
-    for (const id of chosen.map(String)) {
-      const entry = this.#reserved.get(id) ?? { bytes: 0, list: [] }
-      entry.bytes += size
-      entry.list.push({ size, free: free.get(id) ?? 0, transfer })
-      this.#reserved.set(id, entry)
-    }
+    reserveOn(chosen)
     return chosen
   }
 

@@ -12,7 +12,7 @@ export interface Delivery {
   readonly delivered: readonly PeerId[]
   /** The monotonic time before the first block was sent. @internal */
   readonly startedAt?: number | undefined
-  /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed. */
+  /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed, or went silent. */
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }
 

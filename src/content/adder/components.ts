@@ -8,7 +8,11 @@ import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import type { RpcClient } from '../../network/rpc/rpc.ts'
 import type { AddedPinOptions } from './adder.ts'
 
-export type ChoosePeers = (fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
+/** Chooses the holders of an upload. `onContact` receives the first choice, if those peers must be contacted first. */
+export type ChoosePeers = (
+  fitOf?: FitOf,
+  onContact?: (peers: readonly PeerId[]) => void
+) => readonly PeerId[] | Promise<readonly PeerId[]>
 
 export interface AdderComponents {
   readonly self: PeerId
