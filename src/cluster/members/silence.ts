@@ -13,6 +13,7 @@ import { DialError } from '../../network/transport/errors.ts'
 import { maxPeers, type Transport } from '../../network/transport/transport.ts'
 
 interface Components {
+  /** @internal */
   readonly transport: Pick<Transport, 'silenceOf'>
   readonly rpc: RpcClient
   readonly clock: Clock
