@@ -62,6 +62,7 @@ export class ReplicatedWithdrawals implements Withdrawals {
   async start (): Promise<void> {
     const { records, consensus, clock, log } = this.#components
     await records.load(clock.now(), log)
+    await records.save().catch((error: unknown) => log.warn('failed to convert the saved unshares:', errorText(error)))
     records.listen((target) => {
       this.#tasks.spawn('reporting a withdrawal', async (abort) => await this.pinset?.report(target, abort))
       this.#keepSending()
