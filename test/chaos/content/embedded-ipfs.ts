@@ -141,7 +141,7 @@ export class EmbeddedIpfs implements SimIpfs {
         ...components,
         connector,
         store,
-        handlers: this.isTab || !this.sharesForTabs ? undefined : sharingHandlers(() => tabHost),
+        handlers: { ...components.handlers, ...!this.isTab && this.sharesForTabs && sharingHandlers(() => tabHost) },
         monitor: membership?.components.monitor,
         services: [...membership?.components.services ?? [], ...components.services ?? [], members],
         pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.mayBeLinked(cid) })
@@ -149,7 +149,7 @@ export class EmbeddedIpfs implements SimIpfs {
       {
         ...options,
         replicationRepair: repair,
-        replicationGracePeriod: gracePeriod,
+        replicationGracePeriod: options.replicationGracePeriod ?? gracePeriod,
         scrubInterval,
         lightPeer: this.isTab ? { keepEverywhere: true } : undefined,
         usedPinset: this.usedPinset,
