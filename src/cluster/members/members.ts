@@ -203,7 +203,7 @@ export class Members {
     const now = clock.now()
     const pinged = new Set<string>()
     for (const metric of monitor.latestValid('ping')) {
-      const { peer, receivedAt } = metric
+      const { peer, receivedAt, arrivedAt = receivedAt } = metric
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#table.known.get(key)
@@ -222,7 +222,8 @@ export class Members {
         name: (ping?.peerName ?? before?.name ?? '').slice(0, maxName),
         kind: ping === undefined ? before?.kind ?? 'server' : isTab(monitor, peer) ? 'tab' : 'server',
         state: 'present',
-        lastSeen: at,
+        // The monitor renews pings after this machine has slept, which is no sign of life from their senders.
+        lastSeen: Math.min(at, Number(arrivedAt / 1_000_000n)),
         firstSeen: before?.lastSeen === undefined ? at : before.firstSeen,
         host: ping?.host,
         traits: ping === undefined ? before?.traits : ping.traits,

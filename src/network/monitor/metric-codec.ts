@@ -17,7 +17,7 @@ export function decodeMetric (bytes: Uint8Array): Metric {
   return decode(metricSchema, prefixed ? bytes.subarray(legacyPrefix.length) : bytes)
 }
 
-export const metricSchema: Schema<Metric> = struct<Metric>('Metric', {
+export const metricSchema: Schema<Metric> = struct<Omit<Metric, 'arrivedAt'>>('Metric', {
   name: ['n', str],
   peer: ['p', peerId],
   value: ['v', str],

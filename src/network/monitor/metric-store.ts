@@ -135,12 +135,12 @@ export class MetricStore {
     this.#allCurrentUntil = -Infinity
     for (const { byName } of this.#sorted) {
       for (const [name, metric] of byName) {
-        const { expire, receivedAt } = metric
+        const { expire, receivedAt, arrivedAt = receivedAt } = metric
         byName.set(
           name,
           isExpired(metric, thenMs)
             ? { ...metric, expire: expire + passed }
-            : { ...metric, expire: now + expire - receivedAt, receivedAt: now }
+            : { ...metric, expire: now + expire - receivedAt, receivedAt: now, arrivedAt }
         )
       }
     }

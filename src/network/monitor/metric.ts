@@ -17,6 +17,8 @@ export interface Metric {
   readonly partitionable: boolean
   /** Unix nanoseconds, set by the receiver when it stores the metric. */
   readonly receivedAt: bigint
+  /** The original `receivedAt` of a metric that was renewed after this process was suspended. @internal */
+  readonly arrivedAt?: bigint | undefined
 }
 
 /**
