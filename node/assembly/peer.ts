@@ -78,7 +78,8 @@ export async function createServerPeer (
   }
   const traits = (): readonly ServerTrait[] => [
     ...featureHooks.isPublic() ? ['public'] as const : [],
-    ...featureHooks.hasPublishingJob() ? ['jobs'] as const : []
+    ...featureHooks.hasPublishingJob() ? ['jobs'] as const : [],
+    ...components.config().cluster.portable ? ['portable'] as const : []
   ]
   const peer: ClusterPeer<Replication> = new ClusterPeer(
     {

@@ -45,6 +45,8 @@ function describe (name: SettingName, values: SettingValues): string {
       return `The ${name.replace('_', ' ')} is now ${rateText(values[name] ?? 0)}`
     case 'repair':
       return `Automatic repair is now ${values.repair ? 'on' : 'off'}`
+    case 'portable':
+      return `This machine is ${values.portable === true ? 'now' : 'no longer'} portable`
     case 'alert_webhook_url':
       return values.alert_webhook_url === '' ? 'Removed the alert webhook' : 'Set the alert webhook'
     case 'heartbeat_url':

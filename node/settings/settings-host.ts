@@ -43,6 +43,9 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
   if (name === 'storage_max' && ipfsConnector.kind !== 'helia') {
     return 'kubo has its own limit. Run "ipfs config Datastore.StorageMax 500GB", and restart kubo.'
   }
+  if (name === 'portable' && cluster.followerMode) {
+    return 'This server is a follower, and only a trusted one can be portable.'
+  }
   return cluster.followerMode && (name === 'repair' || name.startsWith('replication_'))
     ? 'This server is a follower, so it does not add or repair files.'
     : undefined

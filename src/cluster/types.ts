@@ -25,6 +25,8 @@ export interface Member {
   readonly state: 'present' | 'awaited' | 'silent' | 'gone'
   /** Unix time in ms of this member's last ping. Undefined if no ping from it was ever received. */
   readonly lastSeen?: number | undefined
+  /** True if the last ping of another server said that it is portable. Only a trusted one is believed. @internal */
+  readonly portable?: boolean | undefined
 }
 
 export interface ConnectGraph {

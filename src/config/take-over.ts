@@ -44,7 +44,7 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
 
 /**
  * Returns the running `cluster` section with these settings taken from `next`: the peer name, the default replication
- * factors, repair, scrubbing, the bandwidth limits, the alert webhook, the heartbeat and the join page.
+ * factors, repair, scrubbing, the bandwidth limits, the alert webhook, the heartbeat, `portable` and the join page.
  */
 function withClusterSettings (running: Config['cluster'], next: Config['cluster']): Config['cluster'] {
   const { peername, replicationFactorMin, replicationFactorMax, disableRepinning, alertWebhookUrl } = next
@@ -57,6 +57,7 @@ function withClusterSettings (running: Config['cluster'], next: Config['cluster'
     disableRepinning,
     alertWebhookUrl,
     heartbeatUrl: next.heartbeatUrl,
+    portable: next.portable,
     uploadLimit: next.uploadLimit,
     downloadLimit: next.downloadLimit,
     joinPageMultiaddress: next.joinPageMultiaddress,

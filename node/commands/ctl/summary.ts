@@ -74,7 +74,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
   const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun, formatTime: formatDate })
   const merges = out.isPlain && isLarge(machines.length)
   return {
-    headline: withJobs(situation === undefined ? headline : situationHeadline(situation, headline), jobs),
+    headline: withJobs(situation === undefined ? headline : situationHeadline(situation, headline, formatDate), jobs),
     jobs: overdueFirst(jobs),
     situation,
     machines,

@@ -44,6 +44,7 @@ export function attachAlerts (
     events: peer,
     sources: [...localSources(peer, ipfs.diskProblems), ...features.flatMap(({ problems = [] }) => problems)],
     members: () => peer.members(),
+    absences: peer.replication?.absences,
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
     heartbeatUrl: () => config().cluster.heartbeatUrl,

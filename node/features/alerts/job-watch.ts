@@ -22,7 +22,8 @@ export function prepareJobWatch (): PreparedJobWatch {
     },
     attach: ({ peer, recorder: { history } }, jobs) => {
       local = jobs
-      const watch = new JobWatch({ ...peer.context, members: () => peer.members(), history, jobs })
+      const isExcused = peer.replication?.absences.isExcused
+      const watch = new JobWatch({ ...peer.context, members: () => peer.members(), isExcused, history, jobs })
       // An earlier call could be told that this server has no jobs, because they may not be loaded yet.
       const handlers = { start: async () => void (started = watch), stop: async () => void (started = undefined) }
       return {

@@ -42,6 +42,14 @@ const inventory: Codec<Inventory> = object({
   single_copy: integer.about('number of safe files that have only one copy'),
   single_host: optional(object(total)).about('the safe files that have several copies, but all on one computer'),
   without_steady_holder: optional(object(total)).about('the files of which no holder is nearly always online'),
+  waiting: optional(object(total)).about('the files that are at risk only because a portable server is away'),
+  absent: optional(listOf(object({
+    id: peerId,
+    peername: text,
+    last_seen: nullable(timeText),
+    excuse: choice(['away', 'unreached']).about('`away` if that server is portable, and `unreached` if the source is'),
+    until: timeText
+  }))).about('the servers whose absence raises no alert before `until`; omitted if there are none'),
   conflicted: optional(object({ count: integer, names: listOf(text).about('the first few') }))
     .about('the published names that have conflicts; omitted if there are none'),
   safe_copies: optional(listOf(integer)).about(
@@ -74,6 +82,7 @@ const inventoryFile: Codec<InventoryFile> = object({
   minimum: integer,
   missing: mapOf(choice(missingReasons)).about('the holders whose copies do not count'),
   single_host: mark.about('true if the file is safe, but its several copies are all on one computer'),
+  waiting: mark.about('true if the file is at risk only because a portable server is away'),
   named: optional(object({
     name: text,
     content: cid,

@@ -26,7 +26,7 @@ export function machineCriteria (
     stateOf: (machine) => {
       const { id, isTab, state, holdings } = machine
       if (isTab) return state === 'offline' ? 'closed browsers' : 'browsers'
-      if (state === 'offline') return 'offline'
+      if (state === 'offline') return machine.isAway === true ? 'away' : 'offline'
       if (state === 'awaited') return 'not seen yet'
       if (failed.has(id) || holdings?.storage_failed === true) return 'storage failed'
       if (state === 'unresponsive') return 'not responding'

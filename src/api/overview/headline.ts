@@ -4,6 +4,7 @@ import { machineName } from '../../cluster/members/machine-name.ts'
 import { offlineText, type TimeFormat } from '../../features/alerts/machines.ts'
 import type { FileTotal, Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import { hasStatus } from '../errors.ts'
+import { absenceText, absentOf, awayNote, deadlineNote, waitingText } from './absence.ts'
 import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 import { files, filesWithSize, machinesAre, type Noun, unsteadyText } from './phrases.ts'
@@ -17,7 +18,9 @@ export interface Headline {
   readonly short: string
   readonly notes: readonly string[]
   /** The filter of the file list that shows the files in question. */
-  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | 'one-copy' | undefined
+  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | 'one-copy' | 'waiting' | undefined
+  /** True if it describes a normal absence. */
+  readonly isAbsence?: boolean
   /** True if the remedy is to add a machine. */
   readonly needsMachine?: boolean
 }
@@ -68,8 +71,31 @@ function causeOf (
   }`
 }
 
-function dangerOf ({ states, peers }: Inventory, noun: Noun, formatTime?: TimeFormat): Headline | undefined {
-  const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
+/** Counts the files that wait for a portable server that is away. */
+const waitingOf = (inventory: Inventory): number =>
+  absentOf(inventory, 'away').length === 0 ? 0 : inventory.waiting?.files ?? 0
+
+function absenceOf (inventory: Inventory, noun: Noun, formatTime?: TimeFormat): Headline | undefined {
+  const [away, waiting, safe] = [absentOf(inventory, 'away'), waitingOf(inventory), inventory.states.safe.files]
+  if (waiting === 0) return undefined
+  return {
+    tone: 'idle',
+    sentence: absenceText(away, 'away', formatTime),
+    cause: waitingText(inventory, noun),
+    short: `${machinesAre(away.map(({ id, peername }) => machineName(id, peername)))} away`,
+    notes: [
+      `${waiting === 1 ? `That ${noun}` : 'Each'} has a reachable copy, but fewer copies than its minimum.`,
+      ...safe > 0 ? [`${another(safe, 'has', 'have', noun)} enough copies.`] : [],
+      deadlineNote(away, formatTime)
+    ],
+    filter: 'waiting',
+    isAbsence: true
+  }
+}
+
+function dangerOf (inventory: Inventory, noun: Noun, formatTime?: TimeFormat): Headline | undefined {
+  const { states, peers } = inventory
+  const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files - waitingOf(inventory)]
   if (unavailable > 0) {
     const short = `${files(unavailable, 'has', 'have', noun)} no reachable copy`
     return {
@@ -230,9 +256,11 @@ export function headlineOf (
     case 'loaded': {
       const { inventory } = knowledge
       const headline = dangerOf(inventory, noun, formatTime) ?? doubtOf(inventory, noun)
-        ?? (isStale(machines) ? checking : safetyOf(inventory, noun))
+        ?? absenceOf(inventory, noun, formatTime) ?? (isStale(machines) ? checking : safetyOf(inventory, noun))
+      const away = headline.isAbsence === true ? undefined : awayNote(inventory, noun, formatTime)
       const count = inventory.without_steady_holder?.files ?? 0
-      return count === 0 ? headline : { ...headline, notes: [...headline.notes, unsteadyText(count, noun)] }
+      const notes = [...away === undefined ? [] : [away], ...count === 0 ? [] : [unsteadyText(count, noun)]]
+      return { ...headline, notes: [...headline.notes, ...notes] }
     }
   }
 }

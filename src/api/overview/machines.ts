@@ -7,6 +7,7 @@ import { isFull, type MachineState } from '../../features/alerts/machines.ts'
 import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
+import { absentOf } from './absence.ts'
 import { formatBytes } from './format.ts'
 
 /** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
@@ -46,6 +47,8 @@ export interface Machine extends MachineState {
   readonly isSelf: boolean
   /** False for a peer that is no longer in the cluster, but is still allocated files. */
   readonly isMember: boolean
+  /** True for a portable server that is absent within its quiet week. Its state is then `offline`. */
+  readonly isAway?: boolean
   readonly space: Space | undefined
   /** Undefined without an inventory, or if the machine should hold no files. */
   readonly holdings: InventoryPeer | undefined
@@ -74,7 +77,7 @@ export function usedSpaceOf (machines: readonly Machine[]): number | undefined {
 }
 
 const needsAttention = (machine: Machine): boolean =>
-  machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)
+  (machine.state === 'offline' && machine.isAway !== true) || machine.state === 'unresponsive' || isFull(machine)
 
 function stateOf ({ state }: Member, holdings: InventoryPeer | undefined): Machine['state'] {
   if (state === 'silent' || (state === 'awaited' && holdings?.problem === 'offline')) return 'offline'
@@ -86,6 +89,7 @@ function stateOf ({ state }: Member, holdings: InventoryPeer | undefined): Machi
 export function machinesOf ({ self, members, inventory, spaces }: MachineSources): readonly Machine[] {
   const holders = new Map(inventory?.peers.map((peer) => [peer.id, peer]))
   const known = new Set(members.map(({ id }) => id))
+  const away = new Set(absentOf(inventory, 'away').map(({ id }) => id))
   const unlisted = [...holders.values()].filter(({ id, problem }) => !known.has(id) && problem === 'offline')
     .map(({ id }): Member => ({ id, name: '', isTab: false, state: 'silent' }))
   return [...members, ...unlisted].map((member): Machine => {
@@ -100,7 +104,8 @@ export function machinesOf ({ self, members, inventory, spaces }: MachineSources
       // A tab's `members` omits servers that have been offline since it joined. The inventory comes from a server, which
       // records the last ping of every current member.
       isMember: known.has(id) || lastPing !== undefined,
-      state: stateOf(member, holdings),
+      state: away.has(id) ? 'offline' : stateOf(member, holdings),
+      ...away.has(id) && { isAway: true },
       lastSeen: lastPing ?? lastSeen,
       space: isTab ? undefined : spaces.get(id),
       holdings

@@ -57,6 +57,7 @@ function factsOf (
     ...machine,
     selector: selectorOf?.(machine),
     behind: behind.get(machine.id),
+    isExcused: machine.isAway,
     repairStart: starts?.get(machine.id)
   }))
   const facts = {

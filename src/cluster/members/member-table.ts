@@ -165,11 +165,12 @@ export class MemberTable {
   }
 }
 
-export const plain = ({ id, name, kind, state, lastSeen, host }: Member): Member => ({
+export const plain = ({ id, name, kind, state, lastSeen, host, traits }: KnownMember): Member => ({
   id,
   name,
   kind,
   state,
   lastSeen,
-  host
+  host,
+  ...traits?.includes('portable') === true && { portable: true }
 })

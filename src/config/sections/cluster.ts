@@ -260,6 +260,8 @@ export const clusterSchema = schema({
   alertWebhookUrl: secretUrl,
   /** The URL that the peer [requests every 20 s](../monitoring.md#heartbeat) while the files are safe. */
   heartbeatUrl: secretUrl,
+  /** Whether this trusted server is [often away](../monitoring.md#portable-servers), as a laptop is. */
+  portable: flag(false, { extension: true, hide: 'when zero' }),
   /** The public key of the cluster's member list. `join` and `peers manage` set it. Requires CRDT consensus. */
   memberListKey: text('', {
     extension: true,

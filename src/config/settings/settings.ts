@@ -20,6 +20,7 @@ export const settingKeys: Readonly<Record<SettingName, string>> = {
   repair: 'cluster.replication.repair',
   alert_webhook_url: 'cluster.alert_webhook_url',
   heartbeat_url: 'cluster.heartbeat_url',
+  portable: 'cluster.portable',
   upload_limit: 'cluster.upload_limit',
   download_limit: 'cluster.download_limit'
 }
@@ -37,6 +38,7 @@ export const valuesOf = ({ cluster, ipfsConnector: ipfs }: Config): SettingValue
   repair: replicationMode(cluster) !== undefined,
   alert_webhook_url: cluster.alertWebhookUrl,
   heartbeat_url: cluster.heartbeatUrl,
+  portable: cluster.portable,
   upload_limit: cluster.uploadLimit,
   download_limit: cluster.downloadLimit
 })
@@ -71,6 +73,8 @@ function stored (name: SettingName, value: unknown): Json | undefined {
     }
     case 'repair':
       return typeof value === 'boolean' ? value : invalid('must be true or false')
+    case 'portable':
+      return typeof value === 'boolean' ? value || undefined : invalid('must be true or false')
     case 'alert_webhook_url':
     case 'heartbeat_url':
       return typeof value === 'string' ? value.trim() || undefined : invalid('must be a URL, or empty')

@@ -25,6 +25,7 @@ const values = {
   repair: boolean,
   alert_webhook_url: text.about('empty for none. Responses contain only its origin, or `…` without admin rights'),
   heartbeat_url: optional(text).about('empty for none, and hidden like the webhook. Absent up to pinswarm 0.4.0'),
+  portable: optional(boolean).about('whether this server is often away, as a laptop is. Absent up to pinswarm 0.7.0'),
   upload_limit: rate,
   download_limit: rate
 }

@@ -10,13 +10,14 @@ import { isAuthorizationError } from '../../cluster/errors.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
 import { ipfsNodeOf, sharingNodes } from '../../cluster/members/ipfs-nodes.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
-import { validMetric } from '../../cluster/members/peer-profile.ts'
+import { profileOf, validMetric } from '../../cluster/members/peer-profile.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import { items, problemText } from '../../model/problem.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
+import type { Absences } from '../repair/portable/absences.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Finding, Survey } from './alerts.ts'
 import type { LocalSource } from './local-problems.ts'
@@ -31,6 +32,7 @@ export interface ProblemComponents
 {
   readonly members: () => readonly Member[]
   readonly sources: readonly LocalSource[]
+  readonly absences?: Pick<Absences, 'isExcused' | 'isRecent'> | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -101,6 +103,8 @@ export class ProblemFinder {
   readonly #fullStats = new LruMap<string, { readonly stat: RepoStat, readonly at: number }>(maxPeers)
   #peerProblems = ''
   #freshLeft = 0
+  /** True if the last report had pins without a copy. */
+  #hadUnavailable = false
 
   constructor (components: ProblemComponents) {
     this.#components = components
@@ -108,7 +112,7 @@ export class ProblemFinder {
   }
 
   async survey (options: AbortOptions): Promise<Survey> {
-    const { self, members, options: { followerMode } } = this.#components
+    const { self, members, absences, options: { followerMode } } = this.#components
     // A follower cannot fix other peers or the pinset, so it watches only itself.
     const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
@@ -123,14 +127,17 @@ export class ProblemFinder {
     const statesById = new Map(states.map((server) => [server.id, server]))
     const facts = { servers: states, files: items }
     const failures = findingsOf(facts).filter(({ name }) => failureNames.includes(name))
-    const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
+    const absent = states.filter(({ isExcused, state }) => isExcused === true && state === 'offline')
+    const report = followerMode ? undefined : await raceSignal(this.#report(failures, absent), options.signal)
+    // Old versions stay until all holders have confirmed the new one, so an absence blocks retention.
+    const isExpected = (name: AlertName): boolean => name === 'retention' && absences?.isRecent === true
     return {
       problems: [
-        ...findingsOf({ ...facts, report, hasFailedServer: failures.length > 0 }),
-        ...await this.#local(options)
+        ...findingsOf({ ...facts, report, hasFailedServer: failures.length + absent.length > 0 }),
+        ...(await this.#local(options)).filter(({ name }) => !isExpected(name))
       ],
       resolution: ({ name, peer }) => {
-        if (peer === undefined && report !== undefined && isOutdated(report)) return undefined
+        if (isExpected(name) || (peer === undefined && report !== undefined && isOutdated(report))) return undefined
         if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
         if (peer === undefined) {
           const left = report?.counts[name === 'unavailable' || name === 'reappeared' ? name : 'under_replicated'] ?? 0
@@ -154,7 +161,7 @@ export class ProblemFinder {
 
   /** Returns a function that describes a server from the monitor's data alone, without contacting that server. */
   #monitorFacts (): (member: Member) => Omit<ServerFacts, 'state'> {
-    const { monitor, members, consensus: { trust } } = this.#components
+    const { self, monitor, members, absences, consensus: { trust } } = this.#components
     const skewed = new Set(wrongClocks(this.#components).map(({ peer }) => peer.toString()))
     const doubled = new Set(monitor.doubled().map(String))
     const online = members().filter(({ kind, state }) => kind === 'server' && state === 'present')
@@ -164,12 +171,16 @@ export class ProblemFinder {
       sharingNodes(online, ({ peer }) => trust.isTrusted(peer))
         .flatMap(([first, ...others]) => others.map(({ id }) => [id, first && machineName(first.id, first.name)]))
     )
-    return ({ id, name, state }) => {
+    return (member) => {
+      const { id, name, state, portable = false } = member
+      const mayBePortable = !id.equals(self) && trust.isTrusted(id) && profileOf(monitor, id).kind !== 'go'
       const { lag, lagCause } = monitor.latestPing(id) ?? {}
       return {
         id: id.toString(),
         name: machineName(id, name),
         isMember: true,
+        isExcused: absences?.isExcused(member),
+        isPortable: absences !== undefined && mayBePortable ? portable : undefined,
         behind: state === 'present' && lag === 'behind' ? { cause: lagCause } : undefined,
         hasWrongClock: skewed.has(id.toString()),
         sharesIdentity: doubled.has(id.toString()),
@@ -243,10 +254,14 @@ export class ProblemFinder {
     return problems
   }
 
-  async #report (failures: readonly Finding[]): Promise<ReplicationReport | undefined> {
-    const problems = failures.map(({ name, peer = '' }) => name + peer).join()
+  async #report (failures: readonly Finding[], absent: readonly ServerFacts[]): Promise<ReplicationReport | undefined> {
+    // During an absence, a file that was just being added at the last scan counts as unavailable, so it is checked again.
+    const absence = absent.map(({ id }) => `${id} ${this.#hadUnavailable}`)
+    const problems = [...failures.map(({ name, peer = '' }) => name + peer), ...absence].join()
     this.#freshLeft = problems === this.#peerProblems ? Math.max(0, this.#freshLeft - 1) : freshReports
     this.#peerProblems = problems
-    return await this.#components.report(this.#freshLeft > 0 && this.#components.scale.pollsMembers)
+    const report = await this.#components.report(this.#freshLeft > 0 && this.#components.scale.pollsMembers)
+    this.#hadUnavailable = (report?.counts.unavailable ?? 0) > 0
+    return report
   }
 }

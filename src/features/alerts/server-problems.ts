@@ -28,6 +28,10 @@ export interface ServerFacts extends MachineState {
   readonly repairStart?: string | undefined
   /** Set if the server is failing to apply the pinset changes of other servers. */
   readonly behind?: { readonly cause?: LagCause | undefined } | undefined
+  /** True if the server is absent within its quiet week. */
+  readonly isExcused?: boolean | undefined
+  /** Whether the server is portable. Undefined if it cannot be, or if that is unknown. */
+  readonly isPortable?: boolean | undefined
   readonly hasWrongClock?: boolean
   readonly sharesIdentity?: boolean
   /** The name of another server that uses this server's IPFS node. */
@@ -70,8 +74,8 @@ function offlineCommands ({ isMember, selector }: ServerFacts, unavailable: numb
 }
 
 const offline = eachServer('offline', 'task', (server, files, formatTime) => {
-  if (server.state !== 'offline') return undefined
   const unavailable = server.holdings?.unavailable.files ?? 0
+  if (server.state !== 'offline' || (server.isExcused === true && unavailable === 0)) return undefined
   return {
     title: offlineText(server, formatTime),
     advice: sentences(
@@ -82,7 +86,9 @@ const offline = eachServer('offline', 'task', (server, files, formatTime) => {
         : server.isMember
         ? 'Start it again, or replace it if it is gone for good.'
         : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
-      server.repairStart
+      server.repairStart,
+      server.isPortable === true && 'It is portable, but has not been seen with all its files in the last week.',
+      server.isPortable === false && 'If it is a laptop, run "pinswarm settings set portable=on" on it.'
     ),
     action: server.isMember ? 'replace' : 'show-files',
     commands: offlineCommands(server, unavailable),

@@ -46,12 +46,12 @@ export class RemoteJobs {
     for (const id of this.#byServer.keys()) if (!ids.has(id)) this.replace(id, [])
   }
 
-  /** Adds `ms` to the silence of every job. */
-  pass (ms: number): void {
+  /** Adds `ms` to the silence of every job, except those of the servers in `excused`. */
+  pass (ms: number, excused: ReadonlySet<string> = new Set()): void {
     const silentCount = (): number => [...this.#byServer.values()].flat().filter(isSilent).length
     const before = silentCount()
     for (const [id, reports] of this.#byServer) {
-      this.#put(id, reports.map((report) => ({ ...report, silence: report.silence + ms })))
+      if (!excused.has(id)) this.#put(id, reports.map((report) => ({ ...report, silence: report.silence + ms })))
     }
     this.#unsavedTime += ms
     // A job that has become overdue is saved at once, because a crash would otherwise end its alert.

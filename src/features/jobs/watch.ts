@@ -18,6 +18,8 @@ export interface JobWatchComponents
   extends Omit<ExchangeComponents, 'remote'>, Pick<PeerContext, 'self' | 'options' | 'consensus'>
 {
   readonly members: () => readonly Member[]
+  /** Returns true if a server is absent within its quiet week. That time does not count as silence of its jobs. */
+  readonly isExcused?: ((member: Member) => boolean) | undefined
   /** Stores the jobs of other servers. */
   readonly history: Records
 }
@@ -61,13 +63,14 @@ export class JobWatch implements Startable {
   }
 
   async start (): Promise<void> {
-    const { clock, options: { monitorPingInterval } } = this.#components
+    const { clock, isExcused = () => false, options: { monitorPingInterval } } = this.#components
     const startedAt = monotonicTime(clock)
     let countedAt = startedAt
     this.#tasks.repeat('watching the jobs', monitorPingInterval, async (options) => {
       const [now, servers] = [monotonicTime(clock), this.#servers()]
       // Only running time counts. While this server was off, it could not have learned of a success.
-      this.#remote.pass(Math.max(0, Math.min(now - countedAt, longestGap * monitorPingInterval)))
+      const excused = new Set(servers.filter((member) => isExcused(member)).map(({ id }) => id.toString()))
+      this.#remote.pass(Math.max(0, Math.min(now - countedAt, longestGap * monitorPingInterval)), excused)
       countedAt = now
       if (now - startedAt >= startupTime) this.#remote.retain(new Set(servers.map(({ id }) => id.toString())))
       await this.#exchange.round(servers, options)

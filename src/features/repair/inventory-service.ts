@@ -10,13 +10,22 @@ import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { checkFiles } from './inventory/check-files.ts'
 import { FileTable } from './inventory/file-table.ts'
 import { forwardedInventory } from './inventory/forwarded.ts'
-import type { FileCheck, FileCheckRequest, Inventory, InventoryFile, InventorySource } from './inventory/report.ts'
+import type {
+  AbsentPeer,
+  FileCheck,
+  FileCheckRequest,
+  Inventory,
+  InventoryFile,
+  InventorySource
+} from './inventory/report.ts'
 import type { PeerHost } from './peer-host.ts'
+import type { Absences } from './portable/absences.ts'
 import type { ReplicationCaveat } from './reconciler/report.ts'
 import { maxTableAge, type Survey } from './reconciler/survey.ts'
 
 export interface InventoryComponents extends ReplicationComponents {
   readonly survey: Survey
+  readonly absences: Pick<Absences, 'of'>
   /**
    * Returns the reasons why a result may be wrong. `wasLagging` is true if this peer lacked changes of the pinset when
    * the result was computed.
@@ -92,6 +101,7 @@ export class InventoryService {
     })
     // In a large cluster, a member that gets no inventory from a hub does not ask the holders at all.
     const isRefused = !scale.pollsMembers || [...survey.view.statuses.failures.values()].includes('refused')
+    const absent = this.#absent()
     return {
       source: this.#host.self,
       version: table.version,
@@ -100,6 +110,7 @@ export class InventoryService {
       ...options.followerMode && isRefused && { untrusted: true },
       ...totals,
       ...this.#host.steadinessOf && { without_steady_holder: withoutSteadyHolder },
+      ...absent.length > 0 && { absent },
       ...table.conflicted && { conflicted: table.conflicted },
       servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
@@ -117,6 +128,18 @@ export class InventoryService {
         }
       })
     }
+  }
+
+  #absent (): readonly AbsentPeer[] {
+    const { members, absences, survey: { view } } = this.#components
+    return members().flatMap((member) => {
+      const [id, { name, state, lastSeen }, absence] = [member.id.toString(), member, absences.of(member)]
+      // A laptop whose lid has just closed stops responding before its ping expires.
+      const isGone = state !== 'present' || view.statuses.failures.get(id) === 'silent'
+      if (absence === undefined || !isGone) return []
+      const seen = lastSeen === undefined ? null : formatTime(lastSeen)
+      return { id, peername: name, last_seen: seen, excuse: absence.excuse, until: formatTime(absence.until) }
+    })
   }
 
   /** Lists the entries that have changed after a version of the summary. Scans only if there is no table. */

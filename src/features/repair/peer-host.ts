@@ -21,6 +21,7 @@ import type { Metric } from '../../network/monitor/metric.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PinElement } from '../../pinset/consensus/consensus.ts'
+import type { Absences } from './portable/absences.ts'
 import { FileSizes } from './reconciler/file-sizes.ts'
 import type { PeerFacts, PeerPresence, ReconcilerHost, Steadiness } from './reconciler/host.ts'
 import { activeAmong } from './reconciler/reconciler.ts'
@@ -33,6 +34,7 @@ export interface HostComponents extends Omit<ReplicationComponents, 'membership'
   /** Returns the peers that are being drained. */
   readonly draining: () => ReadonlySet<string>
   readonly steadinessOf?: ((peer: string) => Steadiness) | undefined
+  readonly absences?: Pick<Absences, 'of' | 'isPortable' | 'claimsPortable'> | undefined
 }
 
 /** The maximum number of pins whose holders are asked to check their blocks at the same time. */
@@ -153,8 +155,9 @@ export class PeerHost implements ReconcilerHost {
   /** Like `peers`, without the cost of reading the metrics. */
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
 
-  #presenceOf ({ id, state, kind, host }: Member): PeerPresence {
-    const { self, monitor, freshness } = this.#components
+  #presenceOf (member: Member): PeerPresence {
+    const { id, state, kind, host } = member
+    const { self, monitor, freshness, absences } = this.#components
     const ping = monitor.latestPing(id)
     const { partial, storageFailed, lag } = ping ?? {}
     const online = state === 'present'
@@ -170,7 +173,9 @@ export class PeerHost implements ReconcilerHost {
       host: ping?.host ?? host,
       storageFailed: online && storageFailed,
       lag: id.equals(self) ? freshness.lag?.state : online ? lag : undefined,
-      awaited: state === 'awaited' || hasOnlyPlaceholder
+      awaited: state === 'awaited' || hasOnlyPlaceholder,
+      portable: id.equals(self) ? absences?.isPortable : absences?.claimsPortable(member),
+      excuse: online && storageFailed === true ? undefined : absences?.of(member)?.excuse
     }
   }
 
@@ -253,7 +258,8 @@ export class PeerHost implements ReconcilerHost {
 
   /**
    * Returns the server that makes the replication report for all peers, so that only one server has to query the
-   * holders. A server that lags is never selected.
+   * holders. A server that lags is never selected. Neither is another portable one, whose report describes its own
+   * absence for a while after its return.
    */
   reporter = (): string | undefined => this.#first('reconciler', true) ?? this.#first('verifies', true)
 
@@ -263,7 +269,9 @@ export class PeerHost implements ReconcilerHost {
       members().filter(({ id }) => monitor.latestPing(id)?.[flag] === true)
         .filter(({ id }) => flag === 'reconciler' || !id.equals(self) || trust.includesSelf?.() !== false)
         .map((member) => ({ ...this.#presenceOf(member), trusted: trust.isTrusted(member.id), candidate: true }))
-        .filter(({ lag }) => !mustBeCurrent || lag === undefined)
+        .filter(({ id, lag, portable }) =>
+          !mustBeCurrent || (lag === undefined && (portable !== true || id === this.self))
+        )
     )
   }
 

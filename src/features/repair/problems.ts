@@ -32,11 +32,11 @@ const unavailable: Source<'unavailable'> = {
   shownAs: 'headline',
   find: (facts) => {
     if (facts.report === undefined) return []
-    const [{ offline }, { states, withoutCopy, overdue }] = [facts.report, itemsOf(facts.report)]
+    const [{ offline }, { states, withoutCopy, overdue, unreached = 0 }] = [facts.report, itemsOf(facts.report)]
     // `withoutCopy` includes new files that are still being fetched. Unless a server has failed, such files are
     // reported only after the grace period.
-    const waited = facts.hasFailedServer === true ? withoutCopy : Math.min(withoutCopy, overdue)
-    const count = Math.max(states.unavailable, waited)
+    const waited = facts.hasFailedServer === true ? withoutCopy - unreached : Math.min(withoutCopy, overdue)
+    const count = Math.max(states.unavailable - unreached, waited)
     const failed = offline.filter(({ storageFailed }) => storageFailed === true)
     const stopped = offline.filter(({ storageFailed }) => storageFailed !== true)
     const remedy = failed.length > 0 && stopped.length === 0 ? 'Repair the storage' : 'Start a machine that has a copy'

@@ -26,6 +26,7 @@ import { HistoryGaps } from './lag/history-gaps.ts'
 import { LagWatch } from './lag/lag-watch.ts'
 import { PinsetLoss } from './lag/pinset-loss.ts'
 import { PeerHost } from './peer-host.ts'
+import { Absences } from './portable/absences.ts'
 import { everywhereMinimum } from './reconciler/assessment.ts'
 import type { PeerAvailability } from './reconciler/availability.ts'
 import type { Reconciler } from './reconciler/reconciler.ts'
@@ -62,6 +63,7 @@ const outdatedError = (): Error =>
   })
 
 export class Replication implements ReplicationService {
+  readonly absences: Absences
   readonly drains: Drains
   readonly copies: CopyChecker
   readonly gaps: HistoryGaps
@@ -112,8 +114,10 @@ export class Replication implements ReplicationService {
     this.space = new SpaceLedger(components)
     this.gaps = new HistoryGaps(components, this.#timing)
     this.#availability = new AvailabilityWatch(components)
+    const absences = this.absences = new Absences(components)
     const host = this.#host = new PeerHost({
       ...components,
+      absences,
       draining: () => this.drains.draining(),
       steadinessOf: followerMode ? undefined : (peer) => this.#availability.availability.steadinessOf(peer),
       isStarting: () => this.#isStarting()
@@ -133,6 +137,7 @@ export class Replication implements ReplicationService {
       {
         ...components,
         survey,
+        absences,
         caveats: (wasLagging) => this.#caveats(wasLagging),
         checkPinset: async () => await this.#checkPinset()
       },
@@ -212,6 +217,7 @@ export class Replication implements ReplicationService {
     const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
     await this.gaps.load()
     await this.lagWatch.start()
+    await this.absences.start(this.#tasks, interval)
     await this.#availability.start(this.#tasks, this.#host.presence)
     this.#startedAt = this.#host.monotonic()
     this.#tasks.spawn('repair', async ({ signal }) => await this.#repair?.run(signal))
@@ -229,6 +235,7 @@ export class Replication implements ReplicationService {
   async stop (): Promise<void> {
     await Promise.all([this.#tasks.stop(), this.lagWatch.stop(), this.#reporter.idle(), this.inventory.idle()])
     await this.#availability.save()
+    await this.absences.save()
   }
 
   /**
@@ -368,6 +375,7 @@ export class Replication implements ReplicationService {
   ): ReplicationReport {
     const { members, monitor } = this.#components
     const failed = new Set(this.#host.presence().flatMap(({ id, storageFailed }) => storageFailed === true ? id : []))
+    const away = new Set(this.#host.presence().flatMap(({ id, excuse }) => excuse === 'away' ? id : []))
     const known = new Map(members().map((member) => [member.id.toString(), member]))
     const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
     const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
@@ -387,7 +395,8 @@ export class Replication implements ReplicationService {
         ...peer,
         lastSeen: known.get(peer.id)?.lastSeen,
         downtime: source?.downtimeOf(peer.id),
-        storageFailed: failed.has(peer.id) || undefined
+        storageFailed: failed.has(peer.id) || undefined,
+        away: away.has(peer.id) || undefined
       })),
       transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
       removalsPaused: this.#repair?.reconciler?.isPaused === true || undefined,
@@ -422,9 +431,10 @@ export class Replication implements ReplicationService {
     const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
     const starting = this.#isMeetingMembers()
     const lag = this.lagWatch.lag?.state ?? (wasLagging ? 'catching_up' : undefined)
+    const isAtHome = !this.absences.isPortable && others.every(({ excuse }) => excuse === 'away')
     const applies = {
       starting,
-      isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
+      isolated: !starting && !isAtHome && others.length > 0 && others.every(({ online }) => !online),
       syncing: lag !== undefined || !this.#components.freshness.permits('report'),
       catching_up: lag === 'catching_up',
       behind: lag === 'behind',

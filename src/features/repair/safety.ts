@@ -28,12 +28,13 @@ export const doubtOf = (caveats: readonly ReplicationCaveat[]): string | undefin
 
 /**
  * Counts the items that lack copies, without those that are just being fetched, which a busy cluster always has. Such
- * items do count after the grace period, and if they may have lost a copy with an offline holder.
+ * items do count after the grace period, and if they may have lost a copy with an offline holder. The items that wait
+ * for a portable server do not count.
  */
 function shortItems (report: ReplicationReport): number {
-  const [{ counts, offline, transfers }, { total, states, overdue }] = [report, itemsOf(report)]
-  const mayBeLoss = offline.length > 0 && (transfers.length > 0 || counts.unavailable > 0)
-  return Math.max(overdue, total - states.safe - (mayBeLoss ? 0 : states.pending))
+  const [{ counts, offline, transfers }, { total, states, overdue, waiting = 0 }] = [report, itemsOf(report)]
+  const mayBeLoss = offline.some(({ away }) => (transfers.length > 0 && away !== true) || counts.unavailable > 0)
+  return Math.max(overdue, total - states.safe - waiting - (mayBeLoss ? 0 : states.pending))
 }
 
 /** Returns why the report does not show that the files are safe at the Unix time `now`, or undefined if it does. */

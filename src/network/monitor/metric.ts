@@ -59,9 +59,10 @@ export interface LogPosition {
  * - `withdraws`: it writes and applies withdrawals, as servers do since 0.8.0.
  * - `public`: it has a gateway, a node on the public network, or an IPNS key.
  * - `jobs`: it has a job that publishes or syncs.
+ * - `portable`: it is often away, as a laptop is.
  * @internal
  */
-export const serverTraits = ['withdraws', 'public', 'jobs'] as const
+export const serverTraits = ['withdraws', 'public', 'jobs', 'portable'] as const
 /** @internal */
 export type ServerTrait = typeof serverTraits[number]
 

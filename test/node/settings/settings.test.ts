@@ -108,6 +108,19 @@ it('bandwidth limits are saved in bytes per second, need no restart, and leave t
   expect(await document()).not.toHaveProperty('cluster.upload_limit')
 })
 
+it('portable reaches the pings without a restart, and is read-only on a follower', async () => {
+  const { peer, pinswarm, document } = await started()
+  const traits = (): unknown => (peer.cluster as ClusterPeer).context.options.traits()
+  expect(await pinswarm('settings', 'set', 'portable=on')).toMatch(/^0 .*\nportable +on\n/s)
+  expect([await document(), traits()]).toMatchObject([{ cluster: { portable: true } }, ['portable']])
+  expect(await pinswarm('settings', 'set', 'portable=yes')).toContain('portable must be "on" or "off"')
+  await pinswarm('settings', 'set', 'portable=off')
+  expect(await document()).not.toHaveProperty('cluster.portable')
+  expect(traits()).toEqual([])
+  const follower = await started({ CLUSTER_FOLLOWERMODE: 'true' })
+  expect(await follower.pinswarm('settings', 'set', 'portable=on')).toContain('only a trusted one can be portable')
+})
+
 it('an invalid or read-only value changes nothing, and the error says why', async () => {
   const { folder, peer, admin, document } = await started({ CLUSTER_HELIA_STORAGEMAX: '1GB' })
   const [before, { name }] = [await document(), peer]

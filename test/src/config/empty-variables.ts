@@ -237,6 +237,7 @@ export const pinswarmOnly = {
   ],
   refused: [
     'CLUSTER_ALLOWLIGHTPEERS',
+    'CLUSTER_PORTABLE',
     ...under('CLUSTER_REPLICATION', 'REPAIR REBALANCE'),
     'CLUSTER_STATELESS_MAXSTORAGE',
     ...under('CLUSTER', 'UPLOADLIMIT DOWNLOADLIMIT'),

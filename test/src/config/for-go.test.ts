@@ -28,6 +28,7 @@ test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps all
         host_id: 'rack 1',
         alert_webhook_url: 'https://hooks.invalid/secret',
         heartbeat_url: 'https://ping.invalid/secret',
+        portable: true,
         allow_light_peers: true,
         replication: { grace_period: '2h', scrub_interval: '30d' },
         tls_cert_file: 'c',

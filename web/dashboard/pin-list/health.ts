@@ -2,7 +2,7 @@
 import type { InventoryFile } from '../../../src/api/client.ts'
 import { hasReason, isShort } from '../../../src/features/repair/inventory/report.ts'
 
-export type Health = Pick<InventoryFile, 'state' | 'copies' | 'minimum' | 'missing'>
+export type Health = Pick<InventoryFile, 'state' | 'copies' | 'minimum' | 'missing' | 'waiting'>
 
 /**
  * Returns true if a copy failed with an error that a retry can fix. Lack of space does not count, because the machine
@@ -12,7 +12,8 @@ export const isRetryable = (health: Health | undefined): boolean => health !== u
 
 /** The keys are the values of `filter` in the URL. */
 export const healthFilters = {
-  'at-risk': isShort,
+  'at-risk': (health: Health) => isShort(health) && health.waiting !== true,
+  waiting: ({ waiting }: Health) => waiting === true,
   unavailable: ({ state }: Health) => state === 'unavailable',
   'one-copy': ({ state, copies }: Health) => copies === 1 && state !== 'unknown',
   errors: (health: Health) => hasReason(health, 'error', 'full'),

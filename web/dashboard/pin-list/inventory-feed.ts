@@ -111,9 +111,9 @@ export class InventoryFeed {
     // Most pins have the same health, so they share one object.
     const shared = new Map<string, Health>()
     for await (const file of this.#session.client.inventoryFiles(since, { signal })) {
-      const { state, copies, minimum, missing } = file
-      const key = `${state} ${copies} ${minimum} ${Object.entries(missing).join()}`
-      const health = shared.get(key) ?? { state, copies, minimum, missing }
+      const { state, copies, minimum, missing, waiting } = file
+      const key = `${state} ${copies} ${minimum} ${waiting === true} ${Object.entries(missing).join()}`
+      const health = shared.get(key) ?? { state, copies, minimum, missing, ...waiting === true && { waiting } }
       shared.set(key, health)
       this.#record(file, health)
       if (pacer.isDue()) await pacer.pause()

@@ -31,7 +31,17 @@ export interface Listing {
   readonly counts: Readonly<Record<Criteria['filter'], number>>
 }
 
-const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, 'one-copy': 0, errors: 0, pending: 0, unknown: 0, shared: 0 }
+const noCounts = {
+  '': 0,
+  'at-risk': 0,
+  waiting: 0,
+  unavailable: 0,
+  'one-copy': 0,
+  errors: 0,
+  pending: 0,
+  unknown: 0,
+  shared: 0
+}
 export const emptyListing: Listing = { rows: new Uint32Array(0), bytes: 0, unsized: 0, files: 0, counts: noCounts }
 
 /** Returns a predicate for all criteria except the health filter. */

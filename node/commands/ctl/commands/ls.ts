@@ -1,15 +1,16 @@
 /** `pinswarm ls`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
+import { absenceText, absentOf, awayNote } from '../../../../src/api/overview/absence.ts'
 import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { stateTexts } from '../../../../src/api/overview/phrases.ts'
 import { readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson } from '../command.ts'
-import { formatDate, table } from '../format/table.ts'
+import { formatDate, table, wrapped } from '../format/table.ts'
 import type { Item } from '../listing/items.ts'
 import { type Context, flags, Listing } from '../listing/listing.ts'
 import { PartlyFailedError } from '../many.ts'
-import { unlessUnsupported } from '../overview.ts'
+import { loadInventory, loadMembers, unlessUnsupported } from '../overview.ts'
 
 /** The number of rows that are aligned and printed together. */
 const pageSize = 10_000
@@ -17,7 +18,7 @@ const pageSize = 10_000
 const progressInterval = 500
 
 interface RowFormat {
-  /** True on a terminal, where encrypted items are marked. */
+  /** True on a terminal, where encrypted items and those that wait for a portable server are marked. */
   readonly marks: boolean
   readonly isBackup: boolean
 }
@@ -33,7 +34,7 @@ function rowOf (
     size === null ? '-' : formatBytes(size),
     stored === undefined ? '-' : copies < minimum ? `${copies} of ${minimum}` : String(copies),
     [
-      state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state],
+      state === 'safe' && copies === 1 ? 'one copy' : marks && stored?.waiting === true ? 'waiting' : stateTexts[state],
       ...isSingleHost ? ['one computer'] : [],
       ...conflicts > 0 ? ['conflict'] : [],
       ...mark
@@ -48,6 +49,18 @@ async function noFilesText ({ client, signal, program }: Context): Promise<strin
   return sync?.lostChanges === true
     ? `The list of files is empty, but it has lost changes. For the remedy, run: ${program} health replication\n`
     : `No files yet. To add one, run: ${program} add FILE\n`
+}
+
+/** Says which portable servers are away, or which servers a portable one misses. A failure is ignored, because the list is complete. */
+async function noteAbsence (context: Context): Promise<void> {
+  const members = await loadMembers(context).catch(() => undefined)
+  if (members?.some(({ state, isTab }) => state !== 'present' && !isTab) !== true) return
+  const inventory = await loadInventory(context).catch(() => undefined)
+  const unreached = absentOf(inventory, 'unreached')
+  const note = unreached.length > 0
+    ? `${absenceText(unreached, 'out of reach', formatDate)}.`
+    : inventory && awayNote(inventory, 'item', formatDate)
+  if (note !== undefined) context.err(`\n${wrapped(note)}`)
 }
 
 /** Prints the items, and returns their number. If the listing fails or is cancelled, prints the items found so far. */
@@ -68,7 +81,8 @@ async function print (context: Context, listing: Listing, argument: string | und
       count++
       if (out.encoding === 'json') {
         const { stored, time, own, ...rest } = item
-        const { copies = null, minimum = null, state = own?.state ?? 'unknown', single_host: singleHost } = stored ?? {}
+        const { copies = null, minimum = null, state = own?.state ?? 'unknown', single_host: singleHost, waiting } =
+          stored ?? {}
         listing.clear()
         await out.value(
           {
@@ -77,6 +91,7 @@ async function print (context: Context, listing: Listing, argument: string | und
             minimum,
             state,
             single_host: singleHost,
+            waiting,
             added: time > 0 ? new Date(time).toISOString() : null
           },
           () => ''
@@ -99,6 +114,8 @@ If several files have the same name, each is listed as NAME@TAG, the newest firs
 
 A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`. An upload token lists only its own names, without their copies.
 
+On a terminal, the state "waiting" means that a file lacks copies only because a portable machine is away. Other output calls it at risk.
+
 --search compares the names of whole files and folders. With -r, it also reads every folder, and shows its progress. Ctrl-C then prints the results so far.`,
   examples: [
     ['ls', 'list all files'],
@@ -118,6 +135,7 @@ A published name has one row, which reads /name/NAME if a file has that name too
       throw new PartlyFailedError('the list may be incomplete, because some content could not be read')
     }
     if (backup !== undefined && isForPerson(context)) err(`${backup.hint}\n`)
+    if (backup === undefined && count > 0 && isForPerson(context)) await noteAbsence(context)
     const hint = search !== '' && argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
     if (count > 0) return hint !== '' && isForPerson(context) ? err(`${hint.trim()}\n`) : undefined
     if (search !== '') err(`No name contains ${JSON.stringify(search)}.${hint}\n`)

@@ -15,11 +15,6 @@ function copiesOf (text: string): SettingChanges {
   return { replication_factor_min: min, replication_factor_max: max }
 }
 
-function repairOf (text: string): SettingChanges {
-  if (text !== 'on' && text !== 'off') throw new UsageError('repair must be "on" or "off"')
-  return { repair: text === 'on' }
-}
-
 const indent = ''.padEnd(15)
 
 function formatStorage ({ values: { storage_max: limit }, storage, storage_used: stored, disk }: Settings): string {
@@ -46,6 +41,15 @@ const limitRow = (setting: 'upload_limit' | 'download_limit'): Row => ({
     rateText(rate) + (rate > 0 && store === 'kubo' ? ". kubo's own traffic is not limited" : '')
 })
 
+const switchRow = (setting: 'repair' | 'portable'): Row => ({
+  setting,
+  parse: (text) => {
+    if (text !== 'on' && text !== 'off') throw new UsageError(`${setting} must be "on" or "off"`)
+    return { [setting]: text === 'on' }
+  },
+  format: ({ values }) => values[setting] === true ? 'on' : 'off'
+})
+
 const urlText = (url: string): string => url === '' ? 'off' : url === '…' ? 'on' : url
 
 const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
@@ -60,7 +64,8 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
     parse: copiesOf,
     format: ({ values: { replication_factor_min: min, replication_factor_max: max } }) => copiesText([min, max])
   }],
-  ['repair', { setting: 'repair', parse: repairOf, format: ({ values }) => values.repair ? 'on' : 'off' }],
+  ['repair', switchRow('repair')],
+  ['portable', switchRow('portable')],
   ['webhook', {
     setting: 'alert_webhook_url',
     parse: (url) => ({ alert_webhook_url: url === 'off' ? '' : url }),
@@ -115,6 +120,7 @@ export const set = command({
   storage-limit  the most that the embedded store may use, such as 500GB
   copies         the default for new files: a number, a range such as 2-3, or all
   repair         on or off. Set the same on every trusted server
+  portable       on for a laptop, which may then be away for a week without alerts
   webhook        the URL that receives alerts, or off
   heartbeat      the URL to request every 20 s while the files are safe, or off
   upload-limit   how fast files are sent, such as 1MB/s or 8Mbit/s, or off
@@ -125,6 +131,7 @@ The limits do not apply to pings, changes to the list of files, audits, the APIs
   examples: [
     ['settings set storage-limit=2TB', 'raise the storage limit'],
     ['settings set upload-limit=1MB/s', 'leave bandwidth for the rest of the home'],
+    ['settings set portable=on', 'say that this machine is often away'],
     ['settings set heartbeat=https://hc-ping.com/UUID', 'let Healthchecks notice a cluster that is down'],
     ['settings set copies=2-3 repair=on', 'keep two or three copies of new files, and replace lost ones']
   ],
@@ -142,6 +149,9 @@ The limits do not apply to pings, changes to the list of files, audits, the APIs
     if (changes.repair === true) {
       const legacy = ' Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.'
       err(`Turn repair on for every trusted server.${settings.has_legacy_peers === false ? '' : legacy}\n`)
+    }
+    if (changes.portable === true) {
+      err('This takes effect once the other servers have seen this one with all its files, usually within a minute.\n')
     }
     if (changes.repair === false) err('The cluster keeps repairing as long as another trusted server has repair on.\n')
   }

@@ -32,9 +32,9 @@ export function machineSelectors (machines: readonly Machine[]): (machine: Machi
   return (machine) => selectorOf(named(machine))
 }
 
-export const stateText = ({ state, lastSeen, holdings }: Machine): string =>
+export const stateText = ({ state, lastSeen, holdings, isAway }: Machine): string =>
   state === 'offline' && lastSeen !== undefined
-    ? `offline since ${formatDate(lastSeen)}`
+    ? `${isAway === true ? 'away' : 'offline'} since ${formatDate(lastSeen)}`
     : state === 'unresponsive' && holdings?.storage_failed === true
     ? 'storage failed'
     : { online: 'online', offline: 'offline', awaited: 'not seen yet', unresponsive: 'not responding' }[state]

@@ -2,7 +2,7 @@
 import type { AbortOptions } from '../../../base/component.ts'
 import { type PinJson, timeOfPinJson } from '../../../model/pin/pin-json.ts'
 import { belongsToName } from '../../../model/pin/versions.ts'
-import { type Assessment, doubted, isSingleHost } from '../reconciler/assessment.ts'
+import { type Assessment, doubted, isSingleHost, isWaiting } from '../reconciler/assessment.ts'
 import type { ClusterView } from '../reconciler/cluster-view.ts'
 import type { FileSizes, Measurement, Unmeasured } from '../reconciler/file-sizes.ts'
 import type { ReportHost } from '../reconciler/host.ts'
@@ -142,7 +142,8 @@ export class FileTable implements SurveyTable {
       if (version <= since) continue
       const { state, copies, minimum, missing } = assessment
       const singleHost = isSingleHost(assessment) && { single_host: true }
-      yield { cid, kind, size, state, copies, minimum, missing, ...singleHost, ...named && { named } }
+      const waiting = isWaiting(assessment) && { waiting: true }
+      yield { cid, kind, size, state, copies, minimum, missing, ...singleHost, ...waiting, ...named && { named } }
     }
   }
 

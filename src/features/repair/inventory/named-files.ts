@@ -25,11 +25,12 @@ export function asOneFile (pins: readonly AssessedPin[]): readonly ListedPin[] {
   return pins.map((each) => {
     if (each.pin.cid !== cid) return { ...each, isPart: versions.has(each.pin.cid) }
     const worse = pins.filter(({ pin, assessment }) => versions.has(pin.cid) && isWorse(assessment, each.assessment))
+    const degraded = worse.filter(({ assessment }) => assessment.state !== each.assessment.state).length
     return {
       ...each,
       combined: assessName(each.assessment, worse.map(({ assessment }) => assessment)),
       recordedSize: size,
-      named: { name, content, versions: versions.size, conflicts: conflicts.length, degraded: worse.length }
+      named: { name, content, versions: versions.size, conflicts: conflicts.length, degraded }
     }
   })
 }

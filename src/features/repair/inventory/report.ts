@@ -27,6 +27,8 @@ export interface InventoryFile {
   readonly missing: Readonly<Record<string, MissingReason>>
   /** True if the file is safe and has several copies, but all on one computer. Absent before 0.6.0. */
   readonly single_host?: boolean | undefined
+  /** True if the file is `at_risk` only because a portable server is away. Absent before 0.8.0. */
+  readonly waiting?: boolean | undefined
   /**
    * Set if the file is the current version of a published name. `kind` and `size` then describe the version's content.
    */
@@ -93,6 +95,14 @@ export interface InventoryPeer extends FileTotal {
   readonly held?: FileTotal | undefined
 }
 
+/** A server whose absence raises no alert yet. */
+export interface AbsentPeer extends Pick<InventoryPeer, 'id' | 'peername' | 'last_seen'> {
+  /** `away` if that server is portable, and `unreached` if the source of the inventory is. */
+  readonly excuse: 'away' | 'unreached'
+  /** When its absence begins to raise alerts, in RFC 3339. */
+  readonly until: string
+}
+
 /**
  * The totals of all files in the cluster. `files` counts the ordinary and sharded pins that have not expired. All
  * versions of a published name count as one file.
@@ -118,6 +128,10 @@ export interface Inventory extends FileTotal {
   readonly single_host?: FileTotal | undefined
   /** The files of which no holder is steady. Absent on a follower, and before 0.7.0. */
   readonly without_steady_holder?: FileTotal | undefined
+  /** The files that are `at_risk` only because a portable server is away. Absent without any, and before 0.8.0. */
+  readonly waiting?: FileTotal | undefined
+  /** Absent without any, and before 0.8.0. */
+  readonly absent?: readonly AbsentPeer[] | undefined
   /** The published names that have conflicts: their number, and the first few. Absent without any, and before 0.7.0. */
   readonly conflicted?: { readonly count: number, readonly names: readonly string[] } | undefined
   /**

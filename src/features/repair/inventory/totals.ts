@@ -1,5 +1,5 @@
 /** Adds up files for the cluster and for each peer. */
-import { type Assessment, isSingleHost } from '../reconciler/assessment.ts'
+import { type Assessment, isSingleHost, isWaiting } from '../reconciler/assessment.ts'
 import type { Measurement } from '../reconciler/file-sizes.ts'
 import { fileStates, type Inventory, type InventoryPeer } from './report.ts'
 
@@ -10,8 +10,11 @@ interface Total {
 
 export type PeerTotals = Omit<InventoryPeer, 'id' | 'peername' | 'problem' | 'storage_failed' | 'last_seen'>
 
-export interface Totals
-  extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy' | 'single_host' | 'safe_copies'>
+export interface Totals extends
+  Pick<
+    Inventory,
+    'files' | 'bytes' | 'unsized' | 'states' | 'single_copy' | 'single_host' | 'safe_copies' | 'waiting'
+  >
 {
   readonly withoutSteadyHolder: Total
   readonly peers: ReadonlyMap<string, PeerTotals>
@@ -87,7 +90,7 @@ export function totalsOf (files: Iterable<AssessedFile>, facts: PeerFacts): Tota
   const states = Object.fromEntries(fileStates.map((state) => [state, zero()])) as Record<Assessment['state'], Total>
   const peers = new Map<string, ReturnType<typeof newPeer>>()
   const counts = new Set<number>()
-  const [singleHost, withoutSteadyHolder] = [zero(), zero()]
+  const [singleHost, withoutSteadyHolder, waiting] = [zero(), zero(), zero()]
   let withSpace: readonly string[] | undefined
   let singleCopy = 0
   for (const [assessment, group] of groups) {
@@ -99,6 +102,7 @@ export function totalsOf (files: Iterable<AssessedFile>, facts: PeerFacts): Tota
     if (state === 'safe' && copies === 1) singleCopy += group.files
     else if (state === 'safe' && group.files > 0) counts.add(copies)
     if (isSingleHost(assessment)) add(singleHost, group)
+    if (isWaiting(assessment)) add(waiting, group)
     if (assessment.lacksSteadyHolder) add(withoutSteadyHolder, group)
     for (const id of holders) {
       const peer = peers.get(id) ?? newPeer()
@@ -123,6 +127,7 @@ export function totalsOf (files: Iterable<AssessedFile>, facts: PeerFacts): Tota
     single_copy: singleCopy,
     single_host: singleHost,
     safe_copies: range,
+    ...waiting.files > 0 && { waiting },
     withoutSteadyHolder,
     peers
   }

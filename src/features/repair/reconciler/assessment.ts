@@ -23,6 +23,13 @@ export type FileState = typeof fileStates[number]
 export const missingReasons = ['offline', 'unresponsive', 'full', 'error', 'unverified', 'fetching'] as const
 export type MissingReason = typeof missingReasons[number]
 
+/**
+ * Why a server may lack copies for up to a week without an alert:
+ * - `away`: it is portable.
+ * - `unreached`: the local server is portable, and out of contact with it.
+ */
+export type Excuse = 'away' | 'unreached'
+
 /** Files with the same minimum and the same copies share one assessment. */
 export interface Assessment {
   /** Equal for equal assessments. */
@@ -40,6 +47,8 @@ export interface Assessment {
   readonly isOnOneHost: boolean
   /** True if no holder is steady. For a sharded file, one such shard is enough. */
   readonly lacksSteadyHolder: boolean
+  /** Set if the file is not safe, but that is no reason for an alert. It never changes the state. */
+  readonly excuse?: Excuse | undefined
 }
 
 /**
@@ -107,6 +116,25 @@ function stateOf (minimum: number, copies: number, fetching: number, unverified:
   return unverified > 0 ? 'unknown' : 'unavailable'
 }
 
+/**
+ * Marks a file that lacks copies only because of a normal absence. A file can wait for a portable server only if it has
+ * a reachable copy. A holder that has reported an error is not excused.
+ */
+export function excused (assessment: Assessment, excuseOf: (peer: string) => Excuse | undefined): Assessment {
+  const { key, state, copies, minimum, missing } = assessment
+  if (state === 'safe') return assessment
+  const lacking = Object.keys(missing).filter((peer) => missing[peer] !== 'error' && missing[peer] !== 'full')
+  const away = lacking.filter((peer) => excuseOf(peer) === 'away').length
+  const fetching = lacking.filter((peer) => excuseOf(peer) !== 'away' && missing[peer] === 'fetching').length
+  const isUnreached = lacking.some((peer) => excuseOf(peer) === 'unreached')
+  const waits = copies > 0 && away > 0 && copies + away + fetching >= minimum
+  const excuse = waits ? 'away' : isUnreached ? 'unreached' : undefined
+  return excuse === undefined ? assessment : { ...assessment, key: `${key} ${excuse}`, excuse }
+}
+
+/** Returns true if a file has a copy, and the others that it needs are due on portable servers that are away. */
+export const isWaiting = ({ state, excuse }: Assessment): boolean => state === 'at_risk' && excuse === 'away'
+
 export const doubted = (assessment: Assessment): Assessment => ({
   ...assessment,
   key: `${assessment.key}?`,
@@ -119,14 +147,15 @@ export const unknownShards: Assessment = { ...assess(1, [], () => undefined), ke
 /** The assessment of a shard that is not in the pinset. */
 export const missingShard: Assessment = { ...unknownShards, key: 'missing', state: 'unavailable' }
 
-export const isWorse = (one: Assessment, other: Assessment): boolean =>
-  fileStates.indexOf(one.state) < fileStates.indexOf(other.state)
+/** Orders assessments from worst to best. Within a state, one without an excuse is the worst. */
+const rankOf = ({ state, excuse }: Assessment): number =>
+  3 * fileStates.indexOf(state) + [undefined, 'unreached', 'away'].indexOf(excuse)
+
+export const isWorse = (one: Assessment, other: Assessment): boolean => rankOf(one) < rankOf(other)
 
 /** Combines the assessments of shards. A file needs all of them, so the worst one decides. */
 export function assessShards (shards: readonly Assessment[]): Assessment {
-  const worstFirst = [...new Set(shards)].sort((one, other) =>
-    fileStates.indexOf(one.state) - fileStates.indexOf(other.state) || one.copies - other.copies
-  )
+  const worstFirst = [...new Set(shards)].sort((one, other) => rankOf(one) - rankOf(other) || one.copies - other.copies)
   return {
     ...worstFirst[0] ?? unknownShards,
     key: worstFirst.map(({ key }) => key).join(';'),

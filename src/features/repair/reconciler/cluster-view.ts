@@ -12,6 +12,7 @@ import {
   type Assessment,
   doubted,
   everywhereMinimum,
+  excused,
   type MissingReason,
   missingShard,
   unknownShards
@@ -210,7 +211,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     )
     const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
       && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
-    const made = mayBeOnPartialPeer ? doubted(found) : found
+    const made = mayBeOnPartialPeer ? doubted(found) : excused(found, (peer) => this.peers.get(peer)?.excuse)
     const assessment = this.#assessments.get(made.key) ?? made
     if (this.#assessments.size < maxAssessments) this.#assessments.set(isOrdinary ? layout : made.key, assessment)
     return assessment
@@ -320,7 +321,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       unproven: audit === 'unproven',
       outOfSpace: problem?.kind === 'full',
       draining: this.#isLeaving(peer),
-      abandoned: state === 'unreachable' && this.downtime.of(peer) >= this.#timing.week
+      abandoned: state === 'unreachable' && this.#isLost(peer) && this.downtime.of(peer) >= this.#timing.week
     }
   }
 
@@ -335,7 +336,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       ...peer,
       // A peer that lags counts as unresponsive, because it would not learn of a new replica.
       responsive: this.#isResponsive(id) && peer.lag === undefined,
-      leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
+      leaving: this.draining.has(id) || (this.#isLost(id) && this.downtime.of(id) >= this.#timing.grace),
       steadiness: this.steadinessOf(id),
       hasFailed: this.downtime.hasFailed(id),
       load: (this.loads.get(id) ?? 0) + (extraLoads.get(id) ?? 0),
@@ -383,7 +384,12 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const lags = [this.#host.self, ...this.loads.keys()].filter(lagOf).map((peer) => `${peer} ${lagOf(peer) ?? ''}`)
       .sort()
     const steadiness = this.steadinessSummary()
-    return [this.#minimumOfAll, ...counts, ...this.draining, ...problems, ...lags, ...this.#sharing, steadiness].join()
+    const peers = [...this.draining, ...problems, ...lags, ...this.#sharing, ...this.#excuses()]
+    return [this.#minimumOfAll, ...counts, ...peers, steadiness].join()
+  }
+
+  #excuses (): readonly string[] {
+    return [...this.peers.values()].flatMap(({ id, excuse }) => excuse === undefined ? [] : `${id} ${excuse}`)
   }
 
   /** Returns true if the peers have changed since the last call, and `summary()` no longer returns the given value. */
@@ -394,7 +400,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (isInDoubt) inputs.push(id, online, awaited, lag)
     }
     const before = this.#compared
-    this.#compared = [summary, inputs, ...this.statuses.failures, ...this.#sharing.keys()].join()
+    this.#compared = [summary, inputs, ...this.statuses.failures, ...this.#sharing.keys(), ...this.#excuses()].join()
     return before !== this.#compared && summary !== this.summary()
   }
 
@@ -427,6 +433,11 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   isUp (peer: string): boolean {
     return this.isOnline(peer) && this.peers.get(peer)?.storageFailed !== true
       && this.statuses.failures.get(peer) !== 'silent'
+  }
+
+  /** Returns true if a peer is down, and is not just a portable server that is away. */
+  #isLost (peer: string): boolean {
+    return !this.isUp(peer) && this.peers.get(peer)?.excuse !== 'away'
   }
 
   #isLeaving (peer: string): boolean {

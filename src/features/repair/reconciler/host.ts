@@ -7,6 +7,7 @@ import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
 import type { LagState } from '../../../model/log-progress.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import type { ConflictSource } from '../../../pinset/consensus/conflicts.ts'
+import type { Excuse } from './assessment.ts'
 import type { FileSizes } from './file-sizes.ts'
 
 /**
@@ -34,6 +35,10 @@ export interface PeerPresence {
   readonly lag?: LagState | undefined
   /** True if the local peer has just started, and is still waiting for the first ping from the described peer. */
   readonly awaited?: boolean | undefined
+  /** True for a trusted portable server, or for the local one if it is portable. */
+  readonly portable?: boolean | undefined
+  /** Set during its quiet week. */
+  readonly excuse?: Excuse | undefined
 }
 
 /** A peer as the monitor knows it. An offline peer keeps its last known values. */

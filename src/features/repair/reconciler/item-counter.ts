@@ -7,7 +7,7 @@ import type { NameVersion } from '../../../content/versions/names.ts'
 import { versionOf } from '../../../content/versions/record.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import { belongsToName } from '../../../model/pin/versions.ts'
-import { assess, type Assessment, assessName, assessShards, isSingleHost, isWorse } from './assessment.ts'
+import { assess, type Assessment, assessName, assessShards, isSingleHost, isWaiting, isWorse } from './assessment.ts'
 import type { AssessedPart } from './cluster-view.ts'
 import type { ItemCounts } from './report.ts'
 
@@ -32,6 +32,8 @@ export class ItemCounter {
   readonly #states = { unavailable: 0, at_risk: 0, unknown: 0, pending: 0, safe: 0 }
   readonly #counts = { total: 0, withoutCopy: 0, singleHost: 0, overdue: 0, blocked: 0, unverified: 0 }
   #withoutSteadyHolder = 0
+  #waiting = 0
+  #unreached = 0
   readonly #names = new Map<string, Name>()
   /** The marks of the shards that have any, by CID. */
   readonly #shards = new Map<string | undefined, readonly Mark[]>()
@@ -66,6 +68,8 @@ export class ItemCounter {
     return {
       ...this.#counts,
       states: this.#states,
+      ...this.#waiting > 0 && { waiting: this.#waiting },
+      ...this.#unreached > 0 && { unreached: this.#unreached },
       ...knowsSteadiness && { withoutSteadyHolder: this.#withoutSteadyHolder }
     }
   }
@@ -74,6 +78,8 @@ export class ItemCounter {
     this.#counts.total++
     this.#states[assessment.state]++
     if (current.copies === 0 && current.holders.length > 0) this.#counts.withoutCopy++
+    if (current.copies === 0 && current.excuse === 'unreached') this.#unreached++
+    if (isWaiting(assessment)) this.#waiting++
     if (isSingleHost(assessment)) this.#counts.singleHost++
     if (assessment.lacksSteadyHolder) this.#withoutSteadyHolder++
     for (const mark of marks) this.#counts[mark]++

@@ -197,11 +197,12 @@ export class Reconciler {
     this.#active = active
   }
 
-  /** Returns true if this peer lags, and another candidate does not. */
+  /** Returns true if this peer lags or is portable, and another candidate is better suited. */
   #hasSuccessor (): boolean {
     const { peers, isLagging } = this.#view
-    const others = isLagging ? [...peers.values()].filter(({ lag }) => lag === undefined) : []
-    return activeAmong(others) !== undefined
+    const others = isLagging || peers.get(this.#host.self)?.portable === true ? [...peers.values()] : []
+    return activeAmong(others.filter(({ lag, portable }) => lag === undefined && (isLagging || portable !== true)))
+      !== undefined
   }
 
   /**

@@ -50,6 +50,10 @@ export const replicationJson: Codec<ReplicationReport> = struct(
       withoutCopy: integer.about('number of items without a reachable copy, including new ones'),
       singleHost: integer.about('number of safe items whose copies are all on one computer'),
       withoutSteadyHolder: optional(integer).about('number of items of which no holder is nearly always online'),
+      waiting: optional(integer).about('number of items at risk that only wait for a portable server'),
+      unreached: optional(integer).about(
+        'on a portable server, the number of items without a copy that have a holder out of its reach'
+      ),
       ...fieldsOf(['overdue', 'blocked', 'unverified'], integer.about('number of items with such a pin'))
     })).about('counts a name with all its versions, or sharded content with all its parts, as one item'),
     blocked: struct(fieldsOf(blockedReasons, integer.about('number of blocked pins'))),
@@ -69,7 +73,8 @@ export const replicationJson: Codec<ReplicationReport> = struct(
       downtime: optional(seconds).about(
         'the seconds that count toward its grace period; only a reconciler reports them'
       ),
-      storageFailed: mark.about('true if it is online, but its storage does not work')
+      storageFailed: mark.about('true if it is online, but its storage does not work'),
+      away: mark.about('true if it is portable, and had all its files less than a week ago')
     }, names)),
     behind: optional(listOf(struct({
       ...peer,

@@ -19,7 +19,8 @@ export type BlockedReason = typeof blockedReasons[number]
 /**
  * A reason why a report may be wrong:
  * - `starting`: the peer has not run long enough to receive the pings of all other peers.
- * - `isolated`: other servers are known, but none is online, so the peer itself may be cut off.
+ * - `isolated`: other servers are known, but none is online, so the peer itself may be cut off. It does not apply to
+ *   a server that only misses portable servers within their quiet week.
  * - `syncing`: the peer's pinset may be incomplete.
  * - `catching_up`: it lacks changes that another server has applied. This implies `syncing`.
  * - `behind`: it has applied none of those changes for a minute. This implies `syncing`.
@@ -51,6 +52,8 @@ export interface OfflineHolder extends PeerPins {
   readonly downtime?: number | undefined
   /** True if it is online, but its disk or its IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
+  /** True if it is portable, and within its quiet week. */
+  readonly away?: boolean | undefined
 }
 
 export interface BehindPeer extends NamedPeer {
@@ -71,6 +74,10 @@ export interface ItemCounts {
   readonly singleHost: number
   /** The items of which no holder is steady. Undefined in the report of a follower, or of a release before 0.7.0. */
   readonly withoutSteadyHolder?: number | undefined
+  /** The items at risk that only wait for a portable server. Undefined if there are none. */
+  readonly waiting?: number | undefined
+  /** On a portable server, the items without a copy that have a holder out of its reach. Undefined if there are none. */
+  readonly unreached?: number | undefined
   /** The items with a pin that has been under-replicated for the grace period. */
   readonly overdue: number
   /** The items with a blocked pin. */

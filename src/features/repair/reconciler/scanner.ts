@@ -156,6 +156,7 @@ export class Scanner {
         if (state === 'blocked' || state === 'unverified') marks.push(state)
         if (state !== 'under_replicated') continue
         if (hasFullHolder(assessment)) outOfSpace = (outOfSpace ?? 0) + 1
+        if (assessment.excuse !== undefined) continue
         const key = view.statuses.problemsOf(pin.cid) === undefined && pin.type !== 'meta-pin'
           ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}`
           : pin.cid

@@ -25,6 +25,7 @@ interface Props {
 
 function State ({ machine, draining, criteria }: Props & { readonly machine: Machine }): JSX.Element {
   const { id, state, lastSeen, holdings } = machine
+  if (machine.isAway === true) return <Badge tone="idle" title={formatTime(lastSeen)}>Away</Badge>
   if (state === 'offline') return <Badge tone="bad" title={formatTime(lastSeen)}>Offline</Badge>
   if (state === 'awaited') return <Badge tone="idle">Connecting</Badge>
   if (state === 'unresponsive') {
@@ -77,11 +78,11 @@ function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine })
 
 function Card (props: Props & { readonly machine: Machine }): JSX.Element {
   const { machine, canDrain, onOpen } = props
-  const { id, name, isTab, isSelf, isMember, state } = machine
+  const { id, name, isTab, isSelf, isMember, isAway = false, state } = machine
   return (
-    <li class={`panel machine ${state}`}>
+    <li class={`panel machine ${isAway ? 'away' : state}`}>
       <div class="machine-head">
-        <Icon name={isTab ? 'tab' : 'server'} size={20} />
+        <Icon name={isTab ? 'tab' : isAway ? 'laptop' : 'server'} size={20} />
         <h3 dir="auto" title={name}>{name}</h3>
         {isSelf && <Tag>this one</Tag>}
         <State {...props} />

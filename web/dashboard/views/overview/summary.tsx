@@ -11,7 +11,8 @@ import { withCode } from '../../ui/with-code.tsx'
 
 const icons: Readonly<Record<Tone, IconName>> = { good: 'safe', busy: 'warning', bad: 'warning', idle: 'unknown' }
 
-const iconOf = ({ tone, filter }: Headline): IconName => filter === 'pending' ? 'recover' : icons[tone]
+const iconOf = ({ tone, filter, isAbsence }: Headline): IconName =>
+  isAbsence === true ? 'laptop' : filter === 'pending' ? 'recover' : icons[tone]
 
 interface Props {
   readonly headline: Headline

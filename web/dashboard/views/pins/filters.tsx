@@ -12,6 +12,7 @@ import { MachineSearch, matching } from '../../ui/shortlist.tsx'
 const filterChoices: ReadonlyArray<readonly [Criteria['filter'], string]> = [
   ['', 'All'],
   ['at-risk', 'At risk'],
+  ['waiting', 'Waiting'],
   ['unavailable', 'No copy'],
   ['one-copy', 'One copy'],
   ['errors', 'With errors'],

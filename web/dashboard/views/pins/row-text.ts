@@ -41,8 +41,8 @@ const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
 }
 
 /** As on the overview, a file with one copy is not called safe, even if that is its minimum. */
-export const labelOf = ({ state, copies }: Health): readonly [Tone, string] =>
-  state === 'safe' && copies === 1 ? ['idle', 'One copy'] : labels[state]
+export const labelOf = ({ state, copies, waiting }: Health): readonly [Tone, string] =>
+  state === 'safe' && copies === 1 ? ['idle', 'One copy'] : waiting === true ? ['idle', 'Waiting'] : labels[state]
 
 const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = {
   offline: (peers) => `${peers} offline`,
@@ -54,13 +54,12 @@ const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = 
 }
 
 /** Describes the most serious reason for missing copies. */
-function reasonOf ({ state, missing }: Health, { members }: PinList): string {
+function reasonOf ({ state, missing, waiting }: Health, { members }: PinList): string {
   const reason = missingReasons.find((each) => Object.values(missing).includes(each))
   if (reason === undefined) return isShort({ state }) ? 'too few machines' : ''
   const [peer = '', ...others] = Object.keys(missing).filter((id) => missing[id] === reason)
-  return reasonTexts[reason](
-    others.length > 0 ? `${others.length + 1} machines` : members.nameOf(peer) || shorten(peer, 0, 6)
-  )
+  const peers = others.length > 0 ? `${others.length + 1} machines` : members.nameOf(peer) || shorten(peer, 0, 6)
+  return waiting === true ? `${peers} away` : reasonTexts[reason](peers)
 }
 
 /** Formats the reachable copies and the expected ones, such as `2/3`. The column fits only one large number. */

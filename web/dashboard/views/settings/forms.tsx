@@ -97,6 +97,25 @@ export function CopiesForm ({ settings: { values, read_only: readOnly }, save }:
   )
 }
 
+export function PortableForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+  const [portable, setPortable] = useState(values.portable === true)
+  return (
+    <SettingForm
+      name="portable setting"
+      readOnly={readOnly.portable}
+      isChanged={portable !== values.portable}
+      onSave={async () => await save({ portable })}
+    >
+      <Checkbox
+        label="Portable, such as a laptop"
+        checked={portable}
+        onChange={setPortable}
+        hint="Its absence raises no alert for a week from when it last had all its files."
+      />
+    </SettingForm>
+  )
+}
+
 export function RepairForm ({ settings, save }: SectionProps): JSX.Element {
   const { values, read_only: readOnly, has_legacy_peers: hasLegacyPeers = true } = settings
   const legacyHint = hasLegacyPeers ? ' Go peers and pinswarm 0.2.0 then need disable_repinning: true.' : ''

@@ -16,7 +16,7 @@ import { storeLabels } from '../storage.tsx'
 import { HeartbeatForm, WebhookForm } from './alerts.tsx'
 import { Bin } from './bin.tsx'
 import { Customers } from './customers.tsx'
-import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
+import { CopiesForm, NameForm, PortableForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
 
 export function PeerSettings (
@@ -83,6 +83,7 @@ export function PeerSettings (
       )}
       <Panel title="This machine" aside={ownOnly}>
         <NameForm key={values.peername} {...props} />
+        {values.portable !== undefined && <PortableForm key={String(values.portable)} {...props} />}
       </Panel>
       <Panel title="Storage" aside={ownOnly}>
         <StorageForm key={values.storage_max} {...props} />
