@@ -38,6 +38,8 @@ export interface Membership extends Offer {
   readonly replication?: ReplicationMode | 'off' | undefined
   /** The default replication factors. If omitted, the current settings are kept. */
   readonly copies?: readonly [min: number, max: number] | undefined
+  /** Whether to make the peer portable. Otherwise, the current setting is kept. @default false */
+  readonly portable?: boolean | undefined
 }
 
 export const withTrusted = (document: JsonObject, peers: readonly string[]): JsonObject =>
@@ -83,7 +85,7 @@ export function joined (
     Membership,
   pinset?: string
 ): JsonObject {
-  const { payer, payTo, maxStorage, memberListKey } = others
+  const { payer, payTo, maxStorage, memberListKey, portable } = others
   const repairing = replication === undefined ? document : withReplication(document, replication)
   const offered = withPayer(maxStorage === undefined ? repairing : withStorage(repairing, maxStorage), payer, payTo)
   const cluster = replaced(offered, 'cluster', (section) => withKeys(section, {
@@ -92,6 +94,7 @@ export function joined (
     member_list_key: memberListKey,
     peer_addresses: addresses.map(String),
     ...copies && { replication_factor_min: copies[0], replication_factor_max: copies[1] },
+    ...portable === true && { portable },
     ...isReader === undefined ? {} : { follower_mode: isReader ? true : undefined },
     ...allowLightPeers === undefined ? {} : { allow_light_peers: allowLightPeers ? true : undefined }
   }))

@@ -6,6 +6,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { type Clock, errorText, systemClock } from '../../../src/base/component.ts'
 import { printableLines } from '../../../src/base/encoding/printable.ts'
 import { version } from '../../../src/base/version.ts'
+import { configText } from '../../../src/config/encode.ts'
+import { withSettings } from '../../../src/config/settings/settings.ts'
 import { queryState, stopSupervisor, type SupervisorState } from '../../autostart/control.ts'
 import { launchdAgent } from '../../autostart/launchd-agent.ts'
 import {
@@ -24,11 +26,14 @@ import type { StorageState } from '../../autostart/storage-report.ts'
 import { systemdUnit } from '../../autostart/systemd-unit.ts'
 import { inspectFolder, type Loaded, loadFolder } from '../../folder/folder.ts'
 import { needsSetup } from '../../folder/setup.ts'
+import { writeAtomic } from '../../system/files.ts'
 import { isSupportedNode, requiredNode } from '../../system/node-version.mjs'
 import { wrap } from '../cli/wrap.ts'
 import { followerWarning } from '../follower-folder.ts'
 import { CommandError, doing, type ServiceContext } from './context.ts'
+import { localDocument } from './folder-access.ts'
 import { commandFor } from './folder-command.ts'
+import { notForReaders, portableOffer } from './portable.ts'
 
 type Context = Pick<ServiceContext, 'folder' | 'environment' | 'logger' | 'out' | 'err' | 'columns'>
 
@@ -131,14 +136,23 @@ async function waitForStart (service: Service, clock: Clock): Promise<void> {
   if (!hasResponded) throw new Error(`the service has not started within a minute. Its log, if any, is ${service.log}`)
 }
 
+async function makePortable ({ folder }: Context, { config }: Loaded): Promise<void> {
+  if (config.cluster.followerMode) throw new Error(notForReaders)
+  if (config.cluster.portable) return
+  const document = await localDocument(folder, '', '--portable needs a configuration of its own')
+  await writeAtomic(folder.config, configText(withSettings(document, { portable: true })), 0o600)
+}
+
 export async function turnOn (
-  context: Context,
+  context: Context & { readonly flags?: { readonly portable: boolean } },
   manager = systemManager(context),
   clock = systemClock
 ): Promise<number> {
   return await doing('turning autostart on', async () => {
-    const { config } = await backgroundConfig(context)
+    const loaded = await backgroundConfig(context)
+    const [{ config }, isPortable] = [loaded, context.flags?.portable === true]
     await manager.check()
+    if (isPortable) await makePortable(context, loaded)
     const service = await serviceOf(context.folder.path, context.environment)
     const registration = currentRegistration(context.folder.path, context.environment)
     const undo = await undoOf(context, manager, service)
@@ -156,6 +170,10 @@ export async function turnOn (
     if (config.ipfsConnector.kind === 'ipfshttp') {
       print(context, ['', 'This server uses kubo, which needs its own autostart.'])
     }
+    const note = isPortable
+      ? 'This machine is portable, so it may be away for a week without alerts.'
+      : portableOffer(context, config)
+    if (note !== undefined) print(context, ['', note])
     return code
   })
 }

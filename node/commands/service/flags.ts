@@ -55,3 +55,5 @@ export const daemonFlags = {
   upgrade: toggle('no effect; accepted for compatibility', 'u'),
   leave: toggle('with Raft: leave the cluster on shutdown', 'x')
 } as const
+
+export const portableFlag = toggle('this machine is a laptop, and may be away for a week without alerts')

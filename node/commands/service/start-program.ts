@@ -10,6 +10,7 @@ import { clientCommands, clientFlags } from '../client.ts'
 import { folderCommands, serviceProgram } from './commands.ts'
 import type { ServiceContext } from './context.ts'
 import { command, doing, reportError } from './context.ts'
+import { portableFlag } from './flags.ts'
 import { inviteCommand, joinDefinition } from './join/commands.ts'
 import type { JoinFlags } from './join/join.ts'
 import type { ProcessContext } from './program.ts'
@@ -42,6 +43,7 @@ scheduled task on Windows. Each folder has its own autostart; select the folder 
       notes:
         `The server restarts after a crash. If it already runs in a terminal, the background server takes over when you stop
 it there. Run this command again after you have upgraded pinswarm or edited service.json.`,
+      flags: { portable: portableFlag },
       run: async (context) => await (await import('./autostart.ts')).turnOn(context)
     }),
     off: command({

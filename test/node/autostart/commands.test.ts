@@ -139,6 +139,15 @@ it('starts the server, says when it starts and where its log is, and stops it gr
   expect((await run(turnOff)).stdout).toContain('already off')
 })
 
+it('offers to make the server portable, and does so with --portable', async () => {
+  expect((await run(turnOn)).stdout).toContain('settings set portable=on')
+  const withFlag: typeof turnOn = async (context, ...rest) =>
+    await turnOn({ ...context, flags: { portable: true } }, ...rest)
+  expect((await run(withFlag)).stdout).toContain('This machine is portable')
+  expect(JSON.parse(await readFile(join(folder, 'service.json'), 'utf8'))).toHaveProperty('cluster.portable', true)
+  expect((await run(turnOn)).stdout).not.toContain('portable')
+})
+
 it('restarts the server if autostart is turned on again, also through a link to the folder', async () => {
   await run(turnOn)
   await symlink(folder, join(home, 'link'))

@@ -1,6 +1,7 @@
 /** Defines `invite` and `join`, which both `pinswarm` and `ipfs-cluster-service` provide. */
 import { optional, text, toggle, withDefault } from '../../cli/flags.ts'
 import { command } from '../context.ts'
+import { portableFlag } from '../flags.ts'
 
 export const inviteCommand = command({
   summary: 'Print an invitation for another machine or a browser',
@@ -63,6 +64,7 @@ regardless of changes in the new cluster, until you use --keep-pins or --drop-pi
 without an invitation.`,
   flags: {
     yes: toggle('change an existing configuration without confirmation', 'y'),
+    portable: portableFlag,
     keepPins: toggle("add this machine's previous files to the new cluster"),
     dropPins: toggle("unpin the content of this machine's previous files"),
     clusterName: optional('name', "the cluster's `consensus.crdt.cluster_name`, if the invitation does not include it"),

@@ -26,6 +26,7 @@ import { CommandError, doing, runningText } from '../context.ts'
 import { localDocument } from '../folder-access.ts'
 import { takeFreePorts } from '../free-ports.ts'
 import { promptSecret } from '../init.ts'
+import { notForReaders, portableOffer } from '../portable.ts'
 import { useCrdtState, withStore } from '../state/crdt-store.ts'
 import { saveFormerPins } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
@@ -36,6 +37,7 @@ import { type OfferFlags, readOffer } from './reward-options.ts'
 
 export interface JoinFlags extends OfferFlags {
   readonly yes?: boolean
+  readonly portable?: boolean
   readonly keepPins?: boolean
   readonly dropPins?: boolean
   readonly clusterName?: string | undefined
@@ -198,7 +200,7 @@ async function replace (
   const choice = choiceOf(flags)
   const document = await ownDocument(context)
   const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
-  const offered = membershipOf(invited, secret, config, flags.clusterName)
+  const offered = { ...membershipOf(invited, secret, config, flags.clusterName), portable: flags.portable }
   // A peer that is already a member keeps its default number of copies, because that setting may have changed since the
   // invitation was created.
   const next = isMemberAlready(config, offered)
@@ -234,12 +236,13 @@ async function replace (
 }
 
 async function save (
-  { folder, err, logger }: ServiceContext,
+  context: ServiceContext,
   document: JsonObject,
   config: Config,
-  { starts }: JoinFlags
+  { starts, portable }: JoinFlags
 ): Promise<void> {
-  const { cluster: { peerAddresses }, rewards, consensus: { crdt, raft } } = decoded(document)
+  const [{ folder, err, logger }, saved] = [context, decoded(document)]
+  const { cluster: { peerAddresses, followerMode }, rewards, consensus: { crdt, raft } } = saved
   await doing('saving configuration', async () => {
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setMembership('invited')
     await writeAtomic(folder.config, configText(document), 0o600)
@@ -254,6 +257,8 @@ async function save (
       starts === true ? '' : '; the server connects at its next start'
     }.\n`
   )
+  const note = portable === true && followerMode ? `${notForReaders}.` : portableOffer(context, saved)
+  if (note !== undefined) err(`${note}\n`)
   if (rewards?.payTo === '') err('This cluster pays for storage. To be paid, join again with --pay-to.\n')
   else if (rewards !== undefined) err('Once the server is running, see its earnings with `pinswarm rewards`.\n')
 }
@@ -282,7 +287,8 @@ async function joinAsNewPeer (
   await whileStopped(context, async () => {
     const document = await ownDocument(context)
     const config = decoded(document)
-    await save(context, joined(document, membershipOf(invited, secret, config, clusterName)), config, flags)
+    const membership = { ...membershipOf(invited, secret, config, clusterName), portable: flags.portable }
+    await save(context, joined(document, membership), config, flags)
   })
 }
 

@@ -79,6 +79,7 @@ export function changesText (
     ...change('cluster.member_list_key', cluster.memberListKey || '(none)', next.memberListKey ?? '(none)'),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
     ...change('cluster.follower_mode', String(cluster.followerMode), String(next.isReader ?? cluster.followerMode)),
+    ...change('cluster.portable', String(cluster.portable), String(next.portable === true || cluster.portable)),
     ...replicationChanges,
     ...next.copies === undefined
       ? []

@@ -88,6 +88,19 @@ describe('the default copies', () => {
 })
 
 describe('join', () => {
+  test('offers to make a trusted server portable, and does so with --portable', async () => {
+    await service('a', ['init'], { env: listen(9196) })
+    expect((await service('b', ['join', await invitation('a')])).stderr).toContain('settings set portable=on')
+    expect(await configOf('b')).not.toHaveProperty('cluster.portable')
+    for (const name of ['b', 'c']) {
+      const { stderr } = await service(name, ['join', '-y', '--portable', await invitation('a')])
+      expect(stderr).not.toContain('portable=on')
+      expect(await configOf(name)).toHaveProperty('cluster.portable', true)
+    }
+    expect((await service('d', ['join', '--portable', await invitation('a', '--role', 'reader')])).stderr)
+      .toContain('--portable has no effect')
+  })
+
   test('creates a new peer from an invitation', async () => {
     await service('a', ['init'], { env: { ...listen(9196), CLUSTER_CRDT_CLUSTERNAME: 'photos' } })
     const { code, stderr } = await service('b', ['join', await invitation('a')])
