@@ -62,7 +62,8 @@ export class Schedule {
     const elapsed = Math.max(now.monotonic - previous.monotonic, 0)
     const hasWoken = Math.max(elapsed, now.wall - previous.wall) > this.#step + wakeThreshold
     this.#uptime += hasWoken ? Math.min(elapsed, this.#step) : elapsed
-    if (hasWoken) this.#wait = [this.#uptime + wakeDelay, this.#uptime + maxSyncWait]
+    // An unfinished wait continues, or a laptop that is away and used only briefly would never run its jobs.
+    if (hasWoken) this.#wait = [this.#uptime + wakeDelay, this.#wait?.[1] ?? this.#uptime + maxSyncWait]
     if (this.#wait === undefined || this.#uptime < this.#wait[0]) return
     if (this.#uptime >= this.#wait[1] || this.#components.isCurrent()) this.#wait = undefined
   }

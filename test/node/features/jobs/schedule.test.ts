@@ -67,6 +67,14 @@ it('waits for the pinset after a start and after a wake-up, but for at most 10 m
   expect(run(hour)).toEqual(['a 11'])
 })
 
+it('runs on a laptop that is cut off, and awake for only a few minutes at a time', () => {
+  const { clock, world, run } = scheduled(undefined, { lastSuccess: 0 })
+  world.isCurrent = false
+  expect(run(6 * minute)).toEqual([])
+  clock.wall += hour
+  expect(run(6 * minute)).toEqual(['a 4'])
+})
+
 it('retries with a backoff of up to an hour, which a success resets', () => {
   const { world, schedule, run } = scheduled(undefined, { lastSuccess: 0, uptimeSinceSuccess: day })
   world.failing.add('a')
