@@ -11,7 +11,7 @@ export const absentOf = (inventory: Inventory | undefined, excuse: AbsentPeer['e
 /** Returns a clause such as `laptop has been away since 18:49`. `state` is the word after the verb. */
 export function absenceText (peers: readonly AbsentPeer[], state: string, formatTime: TimeFormat = moment): string {
   const names = peers.map(({ id, peername }) => machineName(id, peername))
-  const [{ last_seen: seen = null } = {}] = peers
+  const seen = peers[0]?.last_seen ?? null
   return peers.length > 1 || seen === null
     ? `${machinesAre(names)} ${state}`
     : `${names.join()} has been ${state} since ${formatTime(Date.parse(seen))}`

@@ -200,11 +200,11 @@ describe('with the default intervals', long, () => {
       }
       await outing()
       expect(home.alerts).toMatchObject([{ text: expect.stringContaining('settings set portable=on') as string }])
-      laptop.isPortable = true
+      laptop.setPortable(true)
       await house.pass(minute)
       await outing()
       expect(home.alerts).toHaveLength(1)
-      laptop.isPortable = false
+      laptop.setPortable(false)
       await house.pass(minute)
       await outing()
       expect(home.alerts).toHaveLength(2)

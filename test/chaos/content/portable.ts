@@ -26,7 +26,6 @@ const longOptions = {
 
 export class Machine {
   readonly member: Member
-  isPortable = false
   isAsleep = false
   jobs: () => readonly JobStatus[] = () => []
   /** The alerts that its webhook has received. */
@@ -52,7 +51,6 @@ export class Machine {
         options: {
           ...process.options,
           peername,
-          traits: () => this.isPortable ? ['portable'] : [],
           ...isLong ? longOptions : { replicationGracePeriod: hour }
         }
       })
@@ -99,6 +97,10 @@ export class Machine {
       }
       return { peer, services: [...services.filter((service) => !(service instanceof Scrub)), alerting] }
     }
+  }
+
+  setPortable (isPortable: boolean): void {
+    this.member.ipfs.traits = isPortable ? ['portable'] : []
   }
 
   get alertNames (): readonly string[] {
@@ -178,7 +180,7 @@ export async function household (
     prepare: ({ members, clock }) => {
       const ordered = members.toSpliced(position, 1).toSpliced(1, 0, ...members.slice(position, position + 1))
       machines = ordered.map((member, at) => new Machine(member, ['home', 'laptop'][at] ?? 'spare', isLong, clock.now))
-      for (const machine of machines.slice(1, 2)) machine.isPortable = isPortable
+      machines[1]?.setPortable(isPortable)
     }
   }, async (script) => {
     const made = new Household(script, machines, isLong)
