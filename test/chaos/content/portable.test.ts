@@ -211,6 +211,26 @@ describe('with the default intervals', long, () => {
     })
   })
 
+  it('old versions that wait for the laptop raise no alert, also at its return', async () => {
+    await household({}, async (house) => {
+      const { home, laptop, script } = house
+      // Retention raises its alert after 24 grace periods.
+      home.gracePeriod = 6 * minute
+      await house.restart(home)
+      await house.pass(2 * minute)
+      house.leave({ isAsleep: true })
+      for (const index of ['old', 'new']) {
+        const options = { allowFewerCopies: true, keep: 1, keepFor: 0 }
+        await script.run(namesOf(home.member.peer).publish('notes', folder({ index }), options))
+      }
+      await house.pass(170 * minute)
+      expect(home.member.ipfs.peer.retentionProblem).toContain('could not be removed')
+      house.comeBack()
+      await house.pass(10 * minute)
+      expect([home.alerts, laptop.alerts, home.member.peer.pinCount()]).toEqual([[], [], 1])
+    })
+  })
+
   it('the claim of a server that is no longer trusted does not count', async () => {
     await household({}, async (house) => {
       house.home.member.consensus.trust.configure([house.home.member.id])

@@ -27,6 +27,8 @@ const longOptions = {
 export class Machine {
   readonly member: Member
   isAsleep = false
+  /** The grace period of its next start, unless the intervals are long. */
+  gracePeriod = hour
   jobs: () => readonly JobStatus[] = () => []
   /** The alerts that its webhook has received. */
   readonly alerts: Array<{ readonly alert: string, readonly text: string }> = []
@@ -51,7 +53,7 @@ export class Machine {
         options: {
           ...process.options,
           peername,
-          ...isLong ? longOptions : { replicationGracePeriod: hour }
+          ...isLong ? longOptions : { replicationGracePeriod: this.gracePeriod }
         }
       })
       const { context } = ipfs.peer
