@@ -22,14 +22,14 @@ export function invitingCluster (
     if (raft !== undefined) return role === 'reader' ? noRaftFollowers : undefined
     if (list.mode === 'open') {
       if (cluster.followerMode || (trustedPeers !== '*' && !trustedPeers.some((peer) => peer.equals(self)))) {
-        return 'this machine is a follower, or is not in its own consensus.crdt.trusted_peers. Invite from a trusted server'
+        return 'this machine is a follower, or is not in its own consensus.crdt.trusted_peers. Invite from a trusted server. If none is left, see "If the first machine is lost" in docs/access.md'
       }
       return isPublic && trustedPeers === '*'
         ? 'a public invitation would let anyone remove all content. First run `pinswarm peers mode restricted`, or set consensus.crdt.trusted_peers on every server'
         : undefined
     }
     if (!await signer.isManager()) {
-      return `only a manager can invite to a ${list.mode} cluster. To find one, run \`pinswarm peers ls\``
+      return `only a manager can invite to a ${list.mode} cluster. To find one, run \`pinswarm peers ls\`. If none is left, make this machine the manager with \`pinswarm peers manage\``
     }
     return isPublic && list.mode === 'closed'
       ? 'a closed cluster cannot have a public invitation. First run `pinswarm peers mode restricted`'

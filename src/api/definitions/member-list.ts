@@ -33,6 +33,7 @@ const status = struct({
   mode,
   isManager: boolean,
   isNew: optional(boolean).about('this server has never met another, so its first invitation creates the list'),
+  isFollower: optional(boolean).about('this server runs in follower mode. A new key ends that at its next start'),
   peers: listOf(listedPeer).about('this peer, then all other known or listed peers, except for forgotten tabs'),
   removed: optional(listOf(struct({ id: peerId, name: text })))
     .about('the recently removed servers that are not among `peers`. They keep their access until they are revoked')
@@ -92,7 +93,7 @@ export const memberListApi = define({
   }).about({
     summary: 'Create or replace the key of the member list',
     returns: 'the list with its new key. All other peers must join again',
-    failures: { 409: 'the cluster uses Raft, this peer is a follower, or its configuration cannot be edited' }
+    failures: { 409: 'the cluster uses Raft, or the configuration of this peer cannot be edited' }
   }),
   memberForget: route('POST', '/members/forget', ['admin'], {
     needs: 'admin',

@@ -73,11 +73,12 @@ export function statusNotes ({ key, mode, peers }: MemberListStatus): readonly s
 }
 
 /** Returns the sentences that explain the effects of a new member list key, to be shown before the key is created. */
-export const keyNotes = ({ key }: MemberListStatus): readonly string[] =>
+export const keyNotes = ({ key, isFollower }: MemberListStatus): readonly string[] =>
   sentences(
     key === undefined
       ? 'This machine will create a member list, and become its manager.'
       : 'This machine will sign these roles with a new key, and become the only manager. Former managers become members.',
+    isFollower === true && 'It has joined as a reader, so you must restart it afterwards.',
     'Every other machine must then join again with a new invitation from this one, which keeps its files.',
     key !== undefined && 'Until it does, it follows the old list, and ignores new revocations.'
   )

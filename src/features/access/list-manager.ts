@@ -91,6 +91,7 @@ export class ListManager implements Startable {
       mode: Mode,
       isManager: boolean,
       isNew: boolean,
+      isFollower?: boolean,
       peers: readonly PeerStanding[],
       removed?: ReadonlyArray<{ readonly id: string, readonly name: string }>
     }
@@ -106,11 +107,20 @@ export class ListManager implements Startable {
     const removed = Array.from(this.#removed(), ([id, name]) => ({ id, name }))
       .filter(({ id }) => !ids.has(id))
     const { key, mode } = this.#list
-    return { key, mode, isManager, isNew: await this.#isNew(peers), peers, ...removed.length > 0 && { removed } }
+    return {
+      key,
+      mode,
+      isManager,
+      isNew: await this.#isNew(peers),
+      ...this.#components.peer.context.options.followerMode && { isFollower: true },
+      peers,
+      ...removed.length > 0 && { removed }
+    }
   }
 
+  /** Makes this peer the only manager. A follower can do that too, but must restart before it can change the list. */
   async replaceKey (): Promise<void> {
-    this.#requireServer()
+    this.#refuseRaft()
     await this.#commands.run(async () => await this.#components.signer.replaceKey(this.#self()))
   }
 
@@ -243,21 +253,25 @@ export class ListManager implements Startable {
     throw new Error('manager.key is missing or outdated. Restore it, or replace it with `pinswarm peers manage`')
   }
 
-  #requireServer (): void {
-    const { consensus, options } = this.#components.peer.context
-    if (consensus.name === 'raft') {
+  #refuseRaft (): void {
+    if (this.#components.peer.context.consensus.name === 'raft') {
       throw refusal(
         'conflict',
         'a Raft cluster has no member list. To lock a machine out, remove it and change the secret'
       )
     }
-    if (options.followerMode) throw refusal('not_manager', 'a follower cannot manage members. Use another server')
   }
 
   async #command (work: () => Promise<ChangeResult>): Promise<ChangeResult> {
-    this.#requireServer()
+    this.#refuseRaft()
     return await this.#tasks.track(this.#commands.run(async () => {
       await this.#components.signer.requireKey()
+      if (this.#components.peer.context.options.followerMode) {
+        const remedy = this.#list.roleOf(this.#self().id) === 'manager'
+          ? 'Restart it'
+          : 'Set cluster.follower_mode to false, and restart it'
+        throw refusal('not_manager', `this machine has the manager key, but still runs as a reader. ${remedy}`)
+      }
       await this.#listSelf()
       return await work()
     }))

@@ -60,7 +60,7 @@ export class ListSigner {
       : `this machine is not a manager. Make the change on ${
         managers.join(' or ') || 'a manager'
       }, or copy manager.key `
-        + 'from there. If the key is lost, replace it with `pinswarm peers manage`'
+        + 'from there. If no manager is left, make this machine the manager with `pinswarm peers manage`'
     throw new CodedError(message, { errorCode: 'not_manager' })
   }
 

@@ -34,7 +34,9 @@ export async function newMemberList (context: ServiceContext, flags: { readonly 
     const { config, identity } = await loadConfig(context)
     const { cluster: { memberListKey, followerMode }, consensus: { raft } } = config
     if (raft !== undefined) throw new CommandError(creating, 'a Raft cluster has no member list')
-    if (followerMode) throw new CommandError(creating, 'a follower cannot manage members. Use another server')
+    if (followerMode) {
+      throw new CommandError(creating, 'this machine is a reader. Start it, and run `pinswarm peers manage`')
+    }
     if (memberListKey !== '' && await listsInFolder(folder).read(memberListKey) !== undefined) {
       throw new CommandError(
         creating,

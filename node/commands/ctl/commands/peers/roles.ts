@@ -75,13 +75,13 @@ Without an argument, shows the mode and the roles.`,
 
 export const peersManage = command({
   description:
-    'Makes the contacted machine the only manager, with a new key for the member list. Use it if the key is lost or stolen, or if the cluster has no member list. All other machines must then join again.',
+    'Makes the contacted machine the only manager, with a new key for the member list. Use it if the key is lost or stolen, or if the cluster has no member list. It also works on a reader. All other machines must then join again.',
   notes: 'Needs admin rights. To add a manager instead, copy manager.key from the folder of an existing one.',
   examples: [['peers manage', 'take over from a manager that is lost']],
   flags: { yes: toggle('do not ask for confirmation', 'y') },
   needsAdmin: () => true,
   run: async (context) => {
-    const { client, flags, signal, err } = context
+    const { client, flags, signal, err, program } = context
     const before = await requireMemberList(context)
     err(`${formatRoles(before.peers, context.out.isPlain)}\n${wrapped(...keyNotes(before))}`)
     if (!flags.yes && !await askToConfirm('Continue?', context)) throw new UsageError('nothing was changed')
@@ -90,6 +90,12 @@ export const peersManage = command({
       encode(await clientOf(memberListApi, client, { signal }).memberKey()),
       wrapped(
         `This machine is now the manager. ${managerBackupNote}`,
+        ...before.isFollower === true ? ['Restart it now, because it runs as a reader until then.'] : [],
+        ...before.peers.flatMap(({ id, role }, index) =>
+          role === 'manager' && index > 0
+            ? ['If the former manager is lost, revoke it:', `  ${program} peers rm --revoke ${id}`]
+            : []
+        ),
         'For each other machine, run `pinswarm invite` here. Then stop pinswarm there, and run the printed command.'
       )
     )
