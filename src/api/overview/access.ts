@@ -101,7 +101,8 @@ function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>):
     {
       no: 'It cannot read new files, even under a new identity.',
       through_peers: 'It can read new files through them, until you change the cluster secret.',
-      yes: 'It can still read all files under a new identity, because the cluster is not closed.'
+      yes:
+        'Whoever has it can rejoin under a new identity, and read all files, because the cluster is not closed. To prevent that, run `pinswarm peers mode closed`, and leave every machine that you do not know unlisted.'
     }[read],
     {
       no: 'It cannot change files.',
