@@ -52,14 +52,14 @@ const description = {
   target: json.text,
   interval: json.checked(amount, (value) => value > 0, 'the interval is 0')
 }
-const job = json.struct({
+export const jobJson = json.struct({
   id: json.checked(json.text, (id) => idPattern.test(id), 'the ID is invalid'),
   ...description,
   args: json.listOf(json.text),
   environment: json.mapOf(json.text)
 })
 const codecs: { readonly [Kind in keyof Contents]: json.Codec<Contents[Kind]> } = {
-  job,
+  job: jobJson,
   state: json.struct({
     ...description,
     lastSuccess: amount,
@@ -67,7 +67,7 @@ const codecs: { readonly [Kind in keyof Contents]: json.Codec<Contents[Kind]> } 
     lastError: json.optional(json.text),
     isRunning: json.boolean
   }),
-  request: json.struct({ job, firstArgs: json.optional(json.listOf(json.text)) }),
+  request: json.struct({ job: jobJson, firstArgs: json.optional(json.listOf(json.text)) }),
   reply: json.struct({
     behind: json.optional(json.text),
     result: json.optional(json.struct({ exitCode: json.integer, error: json.optional(json.text) }))
