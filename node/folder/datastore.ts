@@ -23,6 +23,13 @@ function counterIn (text = ''): number {
   return text === counterText(counter) ? counter : 0
 }
 
+const counterPath = (folder: Folder, name: string): string => folder.at(`${basename(folder.at(name))}.counter`)
+
+/** Makes a database that does not exist yet count as one that has lost changes. */
+export async function markDatastoreLost (folder: Folder, name: string): Promise<void> {
+  await writeAtomic(counterPath(folder, name), counterText(1), 0o644)
+}
+
 export interface Datastore {
   readonly store: Store
   readonly close: () => Promise<void>
@@ -39,7 +46,7 @@ export async function openDatastore (
   options: LevelStoreOptions
 ): Promise<Datastore> {
   const path = folder.at(name)
-  const file = folder.at(`${basename(path)}.counter`)
+  const file = counterPath(folder, name)
   const store = await openLevelStore(path, { ...options, verifiesTables: true })
   const stored = async (): Promise<number> => counterIn(new TextDecoder().decode(await store.get(counterKey)))
   // Increments both counters. The database is written first, so that a crash cannot leave the file's counter higher.

@@ -87,13 +87,15 @@ export async function loadIdentity (path: string, environment: Environment): Pro
   return identity
 }
 
+export const identityJson = (
+  { peerId, privateKey }: Identity
+): { readonly id: string, readonly private_key: string } => ({
+  id: peerId.toString(),
+  private_key: base64pad.baseEncode(privateKeyToProtobuf(privateKey))
+})
+
 /** Serializes `identity.json` as the Go implementation does: four-space indentation and no trailing newline. */
-export const identityText = ({ peerId, privateKey }: Identity): string =>
-  JSON.stringify(
-    { id: peerId.toString(), private_key: base64pad.baseEncode(privateKeyToProtobuf(privateKey)) },
-    null,
-    4
-  )
+export const identityText = (identity: Identity): string => JSON.stringify(identityJson(identity), null, 4)
 
 /** Writes the identity file, readable only by its owner. */
 export const saveIdentity = async (path: string, identity: Identity): Promise<void> => {

@@ -155,8 +155,14 @@ export interface SetupResult {
   readonly peers: number
 }
 
-/** Creates the folder and its identity, unless they exist. */
+/** The name of `service.json` until `config restore` has written all other files. */
+export const restoreDraft = 'service.json.restoring'
+
+/** Creates the folder and its identity, unless they exist. Throws if the folder has only a part of a restored server. */
 export async function storeIdentity (folder: Folder, environment: Environment): Promise<Omit<SetupResult, 'peers'>> {
+  if (await exists(folder.at(restoreDraft))) {
+    throw new InvalidConfigError(folder.path, 'has an interrupted restore. Run `pinswarm config restore` again')
+  }
   await createFolder(folder)
   const stored = await exists(folder.identity) ? await loadIdentity(folder.identity, {}) : undefined
   const identity = stored ?? await loadIdentity(folder.identity, environment) ?? await createIdentity()

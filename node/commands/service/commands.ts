@@ -1,7 +1,7 @@
 /** The command tree of `ipfs-cluster-service`. Implementations are imported on demand, because they are slow to load. */
 import { version } from '../../../src/base/version.ts'
 import type { Program } from '../cli/command.ts'
-import { optional, required, text, toggle, versionFlag, withDefault } from '../cli/flags.ts'
+import { optional, repeated, required, text, toggle, versionFlag, withDefault } from '../cli/flags.ts'
 import { completionHelp, completionScript } from '../completion/script.ts'
 import type { ServiceContext } from './context.ts'
 import { command, doing } from './context.ts'
@@ -177,8 +177,42 @@ const rewards = command({
 })
 
 const config = command({
-  summary: 'Check or export the configuration',
+  summary: 'Check, back up, restore or export the configuration',
   commands: {
+    backup: command({
+      summary: "Save this server's keys, settings and jobs in an encrypted recovery file",
+      usage: '<FILE>',
+      minArguments: 1,
+      flags: {
+        encryptTo: repeated('recipient', 'encrypt to this age public key; can be repeated (required)'),
+        force: toggle('replace FILE if it exists')
+      },
+      examples: [['config backup attic.age --encrypt-to age1ql3z…', 'use a public key from `pinswarm keygen`']],
+      notes:
+        `The file has the identity, the manager key, the member list, the configuration, the jobs and the IPNS keys. It has no
+files of the cluster, which \`pinswarm backup\` saves. The server may be running. The \`age\` program can decrypt the file.`,
+      run: async (context) =>
+        await (await import('./config/backup.ts')).configBackup(context, context.args[0] ?? '', context.flags)
+    }),
+    restore: command({
+      summary: 'Set up this machine from the recovery file of a lost or stolen server',
+      usage: '<FILE>',
+      minArguments: 1,
+      flags: {
+        identity: repeated('file', 'decrypt with the age keys in this file; can be repeated (required)', 'i'),
+        stolen: toggle('do not ask: someone else may have the old machine, or it may run again'),
+        notStolen: toggle('do not ask: the old machine is destroyed or erased')
+      },
+      examples: [['config restore attic.age --identity key.txt', 'ask whether the machine was stolen, and restore it']],
+      notes:
+        `A stolen server gets a new identity and new API passwords. A stolen manager also gets a new manager key, with which it
+revokes the old machine and closes the cluster. Any other server returns as it was saved.
+
+The command only writes the configuration folder, which must not have a server yet. It then prints the steps that remain.
+If it is interrupted, run it again.`,
+      run: async (context) =>
+        await (await import('./config/restore.ts')).configRestore(context, context.args[0] ?? '', context.flags)
+    }),
     check: command({
       summary: 'Report the errors and warnings of the configuration, without starting pinswarm',
       flags: { resync: toggle('check for `daemon --resync`') },

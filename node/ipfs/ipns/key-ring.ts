@@ -4,7 +4,8 @@
  */
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
-import { mkdir, readdir, readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { errorText } from '../../../src/base/component.ts'
@@ -12,12 +13,13 @@ import { parseJson, stringifyGo } from '../../../src/base/encoding/go/json.ts'
 import { canonicalKey } from '../../../src/base/encoding/ipns-key.ts'
 import type { Infer } from '../../../src/base/encoding/json-codec.ts'
 import { boolean, integer, mapOf, object, optional, text } from '../../../src/base/encoding/json-codec.ts'
+import { makeFolder } from '../../system/chown.ts'
 import { writeDurable } from '../../system/durable-write.ts'
 import { bytesIfExists, codeOf, writeAtomic } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
 import { addressOfKey, decodePrivateKey } from './private-key.ts'
 
-const bindingJson = object({
+export const bindingJson = object({
   name: text,
   lineage: mapOf(integer),
   attached: boolean.about('false after an admin has detached the key'),
@@ -67,6 +69,13 @@ export class KeyRing {
     return [...this.#damaged.values()]
   }
 
+  /** Lists the addresses that have a key or a binding. */
+  async addresses (): Promise<readonly string[]> {
+    const files = existsSync(this.#folder) ? await readdir(this.#folder) : []
+    const names = new Set(files.map((file) => file.replace(/\.(?:key|json)$/, '')))
+    return [...names].filter((name) => canonicalKey(name) === name)
+  }
+
   keyPath (address: string): string {
     return join(this.#folder, `${address}.key`)
   }
@@ -82,7 +91,7 @@ export class KeyRing {
 
   /** Saves a key in the default format of `ipfs key export`. */
   async saveKey (key: PrivateKey): Promise<void> {
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 })
+    await makeFolder(this.#folder, 0o700)
     await writeAtomic(this.keyPath(addressOfKey(key)), privateKeyToProtobuf(key), 0o600)
     for (const folder of [this.#folder, dirname(this.#folder)]) await syncFolder(folder)
   }

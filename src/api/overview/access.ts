@@ -49,7 +49,7 @@ export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name
 export const roleText = ({ role, access }: ListedPeer): string =>
   (role === 'reader' || role === 'revoked') && access === 'write' ? `${role} (not enforced)` : role ?? 'unlisted'
 
-export const managerBackupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
+export const managerBackupNote = 'Save its keys with `pinswarm config backup`.'
 
 export const unenforcedNote = 'An open cluster does not enforce the role reader. The machine can still change files.'
 

@@ -140,7 +140,7 @@ export class ListManager implements Startable {
     const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
     const id = peer.toString()
     const isKnown = this.#list.isForgotten(id) || this.#standings().some((standing) => standing.id === id)
-    const reason = role === 'reader' || mayWrite(trust, peer)
+    const reason = role === 'reader' || mayWrite(trust, peer) || this.#needsPinset()
       ? undefined
       : await this.#whyNotMember(heads ?? (isKnown ? undefined : []))
     if (reason !== undefined) {
@@ -240,6 +240,16 @@ export class ListManager implements Startable {
     const { id: self } = this.#self()
     return this.#list.key === undefined && peers.every(({ id, kind }) => id === self || kind === 'tab')
       && await this.#components.mayCreateList?.() === true
+  }
+
+  /**
+   * Returns true if this peer has lost its pinset, and no member can supply it. That is the state of a manager that
+   * replaces a stolen one. The first invited member then defines the pinset, because there is none to compare it with.
+   */
+  #needsPinset (): boolean {
+    const { id: self } = this.#self()
+    return this.#components.peer.context.freshness.is('lost')
+      && this.#list.peers().every(({ id }) => id === self || !this.#list.isMember(id))
   }
 
   async #listSelf (): Promise<void> {

@@ -6,7 +6,7 @@ import { Mutex } from '../../base/async/mutex.ts'
 import type { Clock } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import type { ListStorage, MemberList } from './member-list.ts'
-import { maxRecords, modeId, signRecord, type UnsignedRecord } from './records.ts'
+import { maxRecords, type MemberRecord, modeId, signRecord, type UnsignedRecord } from './records.ts'
 
 /** The maximum number of peers on the list. Only revocations can add peers beyond it. */
 export const maxListed = 4096
@@ -25,15 +25,22 @@ export interface ListSignerComponents {
 
 export const publicKeyOf = (key: PrivateKey): string => peerIdFromPrivateKey(key).toString()
 
-/** Replaces the stored list of `key` with one signed record per change. All records get the sequence `number`. */
+/** Returns one signed record per change. All records get the sequence `number`. */
+export const signList = async (
+  key: PrivateKey,
+  changes: readonly ListChange[],
+  number: number
+): Promise<readonly MemberRecord[]> =>
+  await Promise.all(changes.map(async (change) => await signRecord(key, { ...change, number })))
+
+/** Replaces the stored list of `key` with the result of `signList`. */
 export async function writeList (
   storage: ListStorage,
   key: PrivateKey,
   changes: readonly ListChange[],
   number: number
 ): Promise<void> {
-  const records = await Promise.all(changes.map(async (change) => await signRecord(key, { ...change, number })))
-  await storage.write(publicKeyOf(key), JSON.stringify(records))
+  await storage.write(publicKeyOf(key), JSON.stringify(await signList(key, changes, number)))
 }
 
 export class ListSigner {
