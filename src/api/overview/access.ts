@@ -141,7 +141,10 @@ export function resultNotes (change: AccessChange, result: MemberListChange): re
     ...remaining === undefined ? [] : remainingNotes(remaining),
     mode === previousMode ? ('mode' in change || mode === 'open') && modeText('is', mode) : modeText('is now', mode),
     demoted.length > 0 && `Now readers, because trusted_peers excluded them: ${namesOf(demoted)}.`,
-    waiting.length > 0 && `Not confirmed yet by: ${namesOf(waiting)}. Each applies the change when it reconnects.`,
+    waiting.length > 0
+      && `Not confirmed yet by: ${
+        namesOf(waiting)
+      }. Each applies the change when it reconnects, or after a new key, when it joins again.`,
     remaining === undefined && lacking.length > 0
       && `These machines lack the member list, and ignore the change: ${namesOf(lacking)}.`
   )
