@@ -9,8 +9,8 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
+import { decodeRecovery, encodeRecovery } from '../../node/features/access/recovery/recovery-file.ts'
 import { decodeIndex } from '../../node/features/backup/car-index.ts'
-import { decodeRecovery, encodeRecovery } from '../../node/folder/recovery/recovery-file.ts'
 import { decodeFileCache } from '../../node/folders/send/file-cache.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
 import { decodeCounterName } from '../../node/ipfs/disks/counter.ts'
@@ -117,7 +117,7 @@ import { decodeDelta, encodeBlock, encodeDelta, readBlock } from '../../src/pins
 import { decodeBroadcast, encodeBroadcast } from '../../src/pinset/crdt/broadcast.ts'
 import { decodeRecord, encodeRecord } from '../../src/pinset/records/record.ts'
 import { testCid, testMetric, testPeer } from '../contract/values.ts'
-import { exampleRecovery } from '../node/folder/recovery/example.ts'
+import { exampleRecovery } from '../node/features/access/recovery/example.ts'
 import { sampleRecord, versionPin } from '../src/content/versions/versions.ts'
 import { gitDag, jwe, jws } from '../src/model/blocks/codec-blocks.ts'
 import crdt from '../vectors/wire/crdt.json' with { type: 'json' }
@@ -903,7 +903,11 @@ export const decoders: readonly Decoder[] = [
   {
     name: 'recovery-file',
     errors: decodeError,
-    seeds: async () => [encodeRecovery(await exampleRecovery())],
+    seeds: async () => [
+      encodeRecovery(
+        await exampleRecovery({ consensus: { crdt: {} }, datastore: { leveldb: {} }, informer: { disk: {} } })
+      )
+    ],
     decode: decodeRecovery
   },
   {

@@ -78,7 +78,7 @@ const withProcesses = [
   'node/commands/{completion,exit-deadlock,follow,golden,old-node,pinswarm,remedies,streams,usage}',
   'node/commands/ctl/{editing,format/progress,health/health-replication,hosts,keygen,lists,publish/*}',
   'node/commands/ctl/upload/{add,add-options,encryption}',
-  'node/commands/service/{daemon,join,tokens}',
+  'node/commands/service/{daemon,join,recovery,tokens}',
   'node/features/jobs/child',
   'node/folder/{lock,no-hard-links,owner}',
   'node/folders/{disks,library}',

@@ -2,10 +2,15 @@
 import { createReadStream } from 'node:fs'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { DecryptionError } from '../../../../src/content/encryption/cipher.ts'
+import { afterTheft } from '../../../features/access/recovery/after-theft.ts'
+import {
+  configOf,
+  decodeRecovery,
+  maxRecoveryBytes,
+  type Recovery
+} from '../../../features/access/recovery/recovery-file.ts'
+import { requireVacant, writeRecovery } from '../../../features/access/recovery/write-folder.ts'
 import { createFolder } from '../../../folder/folder.ts'
-import { afterTheft } from '../../../folder/recovery/after-theft.ts'
-import { configOf, decodeRecovery, maxRecoveryBytes, type Recovery } from '../../../folder/recovery/recovery-file.ts'
-import { requireVacant, writeRecovery } from '../../../folder/recovery/write-folder.ts'
 import { decryptionWith } from '../../../folders/disk/encryption.ts'
 import { formatDate, wrapped } from '../../ctl/format/table.ts'
 import { isYes, nextLine } from '../../prompt.ts'

@@ -1,14 +1,14 @@
 /** Replaces the secrets of a stolen server that can be replaced without the other machines. Writes nothing. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { randomBytes } from 'node:crypto'
-import type { Config } from '../../../src/config/config.ts'
-import { withSection } from '../../../src/config/document.ts'
-import { withPayer, withTrusted } from '../../../src/config/joined.ts'
-import type { JsonObject } from '../../../src/config/json.ts'
-import { type ListChange, signList } from '../../../src/features/access/list-signer.ts'
-import { modeId } from '../../../src/features/access/records.ts'
-import { asManager } from '../../features/access/open-signer.ts'
-import { createIdentity, identityJson } from '../identity.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import { withSection } from '../../../../src/config/document.ts'
+import { withPayer, withTrusted } from '../../../../src/config/joined.ts'
+import type { JsonObject } from '../../../../src/config/json.ts'
+import { type ListChange, signList } from '../../../../src/features/access/list-signer.ts'
+import { modeId } from '../../../../src/features/access/records.ts'
+import { createIdentity, identityJson } from '../../../folder/identity.ts'
+import { asManager } from '../open-signer.ts'
 import { configOf, type Recovery } from './recovery-file.ts'
 
 /** Replaces the passwords and the libp2p keys of the APIs. An API that needed a password still needs one. */
@@ -44,7 +44,11 @@ export async function afterTheft (saved: Recovery, now: number): Promise<Recover
   const unpaid = rewards?.payer === stolen ? withPayer(saved.document, undefined) : saved.document
   const document = await withNewCredentials(unpaid, config)
   const manages = raft === undefined && (saved.managerKey !== undefined || (memberListKey === '' && !followerMode))
-  if (!manages) return { ...saved, identity, document, managerKey: undefined }
+  if (!manages) {
+    // The server learns the addresses again when it joins. Until then, its list still trusts the stolen one.
+    const unjoined = withSection(document, ['cluster'], { peer_addresses: [] })
+    return { ...saved, identity, document: unjoined, managerKey: undefined, addresses: [] }
+  }
   const managerKey = await generateKeyPair('Ed25519')
   const changes: readonly ListChange[] = [
     ...saved.members.filter(({ id, value }) => value === 'revoked' && id !== stolen)

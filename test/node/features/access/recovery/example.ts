@@ -2,31 +2,36 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
-import { identityJson } from '../../../../node/folder/identity.ts'
-import type { Recovery } from '../../../../node/folder/recovery/recovery-file.ts'
-import { defaultConfig } from '../../../../src/config/config.ts'
-import { withSection } from '../../../../src/config/document.ts'
-import { encodeConfig } from '../../../../src/config/encode.ts'
-import { publicKeyOf, signList } from '../../../../src/features/access/list-signer.ts'
+import type { Recovery } from '../../../../../node/features/access/recovery/recovery-file.ts'
+import { identityJson } from '../../../../../node/folder/identity.ts'
+import { defaultConfig } from '../../../../../src/config/config.ts'
+import { withSection } from '../../../../../src/config/document.ts'
+import { encodeConfig } from '../../../../../src/config/encode.ts'
+import type { JsonObject } from '../../../../../src/config/json.ts'
+import { publicKeyOf, signList } from '../../../../../src/features/access/list-signer.ts'
 
 export async function identityOf (seed: number): Promise<Recovery['identity']> {
   const privateKey = await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(seed))
   return { privateKey, peerId: peerIdFromPrivateKey(privateKey) }
 }
 
-export async function exampleRecovery (): Promise<Recovery> {
-  const [identity, { privateKey: managerKey }] = [await identityOf(1), await identityOf(2)]
-  const [member, revoked] = [(await identityOf(3)).peerId.toString(), (await identityOf(4)).peerId.toString()]
+async function settings (): Promise<JsonObject> {
   const defaults = encodeConfig(defaultConfig({ peername: 'attic', secret: 'ab'.repeat(32), ipfs: 'helia' }))
-  const withApi = withSection(defaults, ['api', 'restapi'], {
+  return withSection(defaults, ['api', 'restapi'], {
     basic_auth_credentials: { ana: 'the old password' },
     libp2p_listen_multiaddress: '/ip4/127.0.0.1/tcp/0',
     ...identityJson(await identityOf(5))
   })
+}
+
+/** `document` replaces the settings. */
+export async function exampleRecovery (document?: JsonObject): Promise<Recovery> {
+  const [identity, { privateKey: managerKey }] = [await identityOf(1), await identityOf(2)]
+  const [member, revoked] = [(await identityOf(3)).peerId.toString(), (await identityOf(4)).peerId.toString()]
   return {
     savedAt: Date.UTC(2027, 0, 1),
     identity,
-    document: withSection(withApi, ['cluster'], { member_list_key: publicKeyOf(managerKey) }),
+    document: withSection(document ?? await settings(), ['cluster'], { member_list_key: publicKeyOf(managerKey) }),
     managerKey,
     members: await signList(managerKey, [
       { id: 'mode', name: '', value: 'restricted' },

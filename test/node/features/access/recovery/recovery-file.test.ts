@@ -1,6 +1,10 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeRecovery, encodeRecovery, maxRecoveryBytes } from '../../../../node/folder/recovery/recovery-file.ts'
+import {
+  decodeRecovery,
+  encodeRecovery,
+  maxRecoveryBytes
+} from '../../../../../node/features/access/recovery/recovery-file.ts'
 import { exampleRecovery, identityOf } from './example.ts'
 
 const example = await exampleRecovery()
