@@ -905,7 +905,11 @@ export const decoders: readonly Decoder[] = [
     errors: decodeError,
     seeds: async () => [
       encodeRecovery(
-        await exampleRecovery({ consensus: { crdt: {} }, datastore: { leveldb: {} }, informer: { disk: {} } })
+        await exampleRecovery({
+          consensus: { crdt: {} },
+          datastore: { leveldb: {} },
+          informer: { disk: { metric_ttl: '30s', metric_type: 'freespace' } }
+        })
       )
     ],
     decode: decodeRecovery
