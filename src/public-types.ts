@@ -181,7 +181,10 @@ export type {
   RpcUnaryName,
   SharingMessage,
   Stream as RpcStream,
-  Unary as RpcUnary
+  Unary as RpcUnary,
+  WithdrawalBatch,
+  WithdrawalPage,
+  WithdrawalQuery
 } from './network/rpc/methods.ts'
 export type { RpcClient } from './network/rpc/rpc.ts'
 export type { Entry as MemoryStoreEntry } from './base/store/memory.ts'
@@ -208,3 +211,4 @@ export type { Libp2pTransportComponents } from './network/transport/libp2p/libp2
 export type { AddressBook, KnownPeer, PubSubMessage, StreamHandlerOptions } from './network/transport/transport.ts'
 export type { DirectCertificate, IceServer, WebRtcOptions } from './network/transport/webrtc/webrtc.ts'
 export type { CodedError, CodedErrorOptions } from './base/error-codes.ts'
+export type { WithdrawalRecord } from './model/pin/withdrawal.ts'

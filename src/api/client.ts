@@ -81,6 +81,7 @@ export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from 
 export type { Identifier, PinRequest } from '../model/pin/pin.ts'
 export type { BlockedPin, BlockedPinCode, DrainStatus, Verification } from '../features/repair/drains/status.ts'
 export type {
+  AbsentPeer,
   FileKind,
   FileState,
   FileTotal,

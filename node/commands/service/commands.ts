@@ -209,7 +209,7 @@ files of the cluster, which \`pinswarm backup\` saves. The server may be running
 revokes the old machine and closes the cluster. Any other server returns as it was saved.
 
 The command only writes the configuration folder, which must not have a server yet. It then prints the steps that remain.
-If it is interrupted, run it again.`,
+The exit code is 1 if those include revoking the stolen machine. If it is interrupted, run it again.`,
       run: async (context) =>
         await (await import('./config/restore.ts')).configRestore(context, context.args[0] ?? '', context.flags)
     }),

@@ -78,7 +78,6 @@ export function withdrawnPinset (base: PinsetReader, records: Records): PinsetRe
   })
 }
 
-/** @internal */
 export interface WithdrawnConsensus {
   /** The condition of one of its changes may be a pin as readers see it. */
   readonly consensus: Consensus

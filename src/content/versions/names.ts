@@ -237,12 +237,9 @@ export interface PublishResult {
   readonly missingCopies?: number | undefined
 }
 
-export interface UnshareNameOptions extends AbortOptions {
+export interface RemoveNameOptions extends AbortOptions {
   /** Writes no withdrawal for a name that was never shared. @internal */
   readonly isLimited?: boolean | undefined
-}
-
-export interface RemoveNameOptions extends UnshareNameOptions {
   /** The CID of a single version to remove. @default all versions */
   readonly version?: string | undefined
 }
@@ -261,7 +258,7 @@ export interface Names {
    * Ends the public link, and returns the versions that were shared. Rejects if no other server was reached, and one of
    * them may have a gateway. The name is then private on this server, and on the others once they have met it.
    */
-  unshare: (name: string, options?: UnshareNameOptions) => Promise<readonly UnsharedVersion[]>
+  unshare: (name: string, options?: Omit<RemoveNameOptions, 'version'>) => Promise<readonly UnsharedVersion[]>
 }
 
 /** The name does not have the heads that the request expected. */

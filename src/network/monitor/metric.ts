@@ -60,13 +60,11 @@ export interface LogPosition {
  * - `public`: it has a gateway, a node on the public network, or an IPNS key.
  * - `jobs`: it has a job that publishes or syncs.
  * - `portable`: it is often away, as a laptop is.
- * @internal
  */
 export const serverTraits = ['withdraws', 'public', 'jobs', 'portable'] as const
-/** @internal */
 export type ServerTrait = typeof serverTraits[number]
 
-/** Returns the known traits in a decoded value. @internal */
+/** Returns the known traits in a decoded value. */
 export const traitsIn = (value: unknown): readonly ServerTrait[] =>
   Array.isArray(value) ? serverTraits.filter((trait) => value.includes(trait)) : []
 

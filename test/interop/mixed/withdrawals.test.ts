@@ -33,7 +33,7 @@ test.runIf(has('go')).for(['crdt', 'raft'] as const)(
     }
 
     // Without a ping, the laptop would count as a server of an unknown release.
-    await expect.poll(async () => await home.get('/peers/members'), wait).toContain('laptop')
+    await expect.poll(async () => await home.get('/members'), wait).toContain('laptop')
     await laptop.stop()
     await home.ctl('unshare', cid)
     expect(await stateOn(go)).toBe('first private')

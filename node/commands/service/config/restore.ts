@@ -67,11 +67,12 @@ async function askIfStolen (context: ServiceContext, saved: Recovery): Promise<b
   throw new Error('nothing was changed, because the question got no answer. In a script, pass --stolen or --not-stolen')
 }
 
-export async function configRestore (context: ServiceContext, path: string, flags: RestoreFlags): Promise<void> {
+/** Returns the exit code, which is 1 if a stolen machine remains to be revoked. */
+export async function configRestore (context: ServiceContext, path: string, flags: RestoreFlags): Promise<number> {
   const { folder, environment, logger, out } = context
   if (flags.identity.length === 0) throw new CommandError(restoring, '--identity is required. Give the age key file')
   if (flags.stolen && flags.notStolen) throw new CommandError(restoring, 'give either --stolen or --not-stolen')
-  await doing(restoring, async () => {
+  return await doing(restoring, async () => {
     await requireVacant(folder)
     const saved = await readFile(path, flags.identity)
     const isStolen = flags.stolen || (!flags.notStolen && await askIfStolen(context, saved))
@@ -85,5 +86,6 @@ export async function configRestore (context: ServiceContext, path: string, flag
     await createFolder(folder)
     await withLock(folder, async () => await writeRecovery(folder, restored, logger.forComponent('service')))
     out(restoreReport(context, saved, restored))
+    return isStolen && restored.managerKey === undefined ? 1 : 0
   })
 }

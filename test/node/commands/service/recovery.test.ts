@@ -102,9 +102,14 @@ test('a stolen manager gets new secrets, and a closed list with only itself and 
 
 test('a stolen member does not take the cluster over, and is not called revoked', async () => {
   const { next, restore, loaded } = await saved({ managerKey: undefined })
-  const { stdout } = await restore(['--stolen'])
+  const { code, stdout } = await restore(['--stolen'])
   const { id, list } = await loaded()
-  expect([id === oldId, list.roleOf(id), existsSync(next.at('manager.key'))]).toEqual([false, undefined, false])
+  expect([code, id === oldId, list.roleOf(id), existsSync(next.at('manager.key'))]).toEqual([
+    1,
+    false,
+    undefined,
+    false
+  ])
   expect(stdout).toMatch(new RegExp(`NOT revoked.*pinswarm peers rm --revoke ${oldId}\n`, 's'))
 })
 

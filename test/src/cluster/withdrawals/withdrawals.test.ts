@@ -40,12 +40,20 @@ it('every way to read the pinset omits a voided mark, and an edit still applies'
   }])
 })
 
-it('a follower gets many records in pages, and gives none', async () => {
+it('a follower gets many records in pages', async () => {
   const [cluster, server, follower] = await pair({ followerMode: true })
   const [own, theirs] = [contextOf(server).withdrawals, contextOf(follower).withdrawals]
-  theirs.records.withdraw('of the follower', 1)
   await own.withdraw(Array.from({ length: 3000 }, (_, at) => `target ${at}`))
-  await cluster.until(() => expect([...theirs.records.all()].length).toBeGreaterThanOrEqual(3000))
+  await cluster.until(() => expect([...theirs.records.all()].length).toBe(3000))
+})
+
+it('a peer takes no withdrawal that could never be lifted', async () => {
+  const [cluster, server, thief] = await pair()
+  const [own, theirs] = [contextOf(server).withdrawals, contextOf(thief).withdrawals]
+  theirs.records.withdraw('for ever', Number.MAX_SAFE_INTEGER)
+  theirs.records.withdraw('for now', 2 ** 52)
+  await cluster.run(theirs.offer(server.id, {}))
+  expect(Array.from(own.records.all(), ({ target }) => target)).toEqual(['for now'])
 })
 
 it('a peer takes no record from one that it does not trust', async () => {

@@ -120,7 +120,7 @@ export async function shareWithIpns (
   const cid = await makePublic()
   const earlier = addressesOf(info, name).filter((each) => each.state === 'detached' && each.address !== address)
   printNotes(context, [
-    `The key is in ${key_file} on the server. Keep a copy: backups do not include it.`,
+    `The key is in ${key_file} on the server. To save it, run \`pinswarm config backup\`.`,
     ...body.key === undefined ? [] : [`If the key is from kubo, ${stopRepublishing}`],
     ...earlier.map((each) =>
       `The name had another address before. To use that, run: ${program} share NAME --ipns-key ${each.address}`

@@ -9,12 +9,15 @@ import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { currentHeads, hasHeads, isCrdt } from '../members/known-changes.ts'
-import { bucketCount, type WithdrawalSet } from './withdrawal-set.ts'
+import { bucketCount, type WithdrawalSet } from '../withdrawals/withdrawal-set.ts'
 
 type Components = Pick<PeerContext, 'consensus' | 'rpc' | 'clock'>
 
 /** A message takes no further bucket once it has this many records. */
 const pageSize = 1000
+
+/** The most by which a number may exceed the time. The limit keeps growing, so no peer can leave no number for a lift. */
+const maxLead = 2 ** 52
 
 /** A lift, and the heads of the peer that has sent it. */
 interface WaitingLift {
@@ -95,7 +98,7 @@ export class WithdrawalExchange {
     for (const record of records) {
       const { target, isWithdrawn } = record
       const known = this.#records.get(target)
-      if (!supersedes(record, known)) continue
+      if (!supersedes(record, known) || record.number > maxLead + this.#components.clock.now()) continue
       if (isWithdrawn || known?.isWithdrawn !== true || !belongsToName({ name: target })) this.#records.merge(record)
       else if (supersedes(record, this.#waiting.get(target)?.record)) this.#waiting.set(target, { record, heads })
     }

@@ -14,8 +14,8 @@ import { isRefusal } from '../errors.ts'
 import { refusal } from '../freshness/refusals.ts'
 import { isConnected } from '../members/peer-profile.ts'
 import { RecordExchange } from '../members/record-exchange.ts'
-import { WithdrawalExchange } from './exchange.ts'
-import { type Share, targetsOfVersion, type Withdrawals, withdraws } from './withdrawals.ts'
+import { type Share, targetsOfVersion, type Withdrawals, withdraws } from '../withdrawals/withdrawals.ts'
+import { WithdrawalExchange } from './withdrawal-exchange.ts'
 
 type Components =
   & Pick<
