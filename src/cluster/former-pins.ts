@@ -12,6 +12,7 @@ import type { Store } from '../base/store/store.ts'
 import type { IpfsConnector } from '../model/blocks/connector.ts'
 import type { Pin } from '../model/pin/pin.ts'
 import { isAllocatedTo, isEverywhere } from '../model/pin/pin.ts'
+import { isShared, unshared } from '../model/pin/sharing.ts'
 import {
   deleteFormerPin,
   type FormerChoice,
@@ -150,12 +151,12 @@ export class FormerPins {
     // Ask for the pin to be allocated to this peer, because it already has the content and other peers can fetch it
     // from here.
     if (type === 'pin') {
-      await peer.pin(
+      const kept = await peer.pin(
         cid,
         {
           name,
           mode,
-          metadata,
+          metadata: unshared(metadata),
           origins,
           expireAt,
           replicationFactorMin,
@@ -164,6 +165,8 @@ export class FormerPins {
         },
         { signal }
       )
+      // A request with the share mark would count as a new share, and lift a withdrawal.
+      if (isShared(pin)) await log.put({ ...kept, metadata }, { signal })
     } else {
       await log.put(
         { ...pin, allocations: type === 'meta-pin' || isEverywhere(pin) ? [] : [peer.peerId], timestamp: now },

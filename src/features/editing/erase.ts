@@ -12,6 +12,7 @@ import { catchUp, failure, hasAllChanges } from '../../cluster/pins/bulk.ts'
 import { distinct } from '../../model/blocks/block.ts'
 import type { EraseResult, RemainingCopy } from '../../model/pin/editing.ts'
 import { remainingReasons } from '../../model/pin/editing.ts'
+import { isShared } from '../../model/pin/sharing.ts'
 import { maxErased } from '../../network/rpc/method-schemas.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { type EraseComponents, removedOf, type Target, targetOf } from './erase-here.ts'
@@ -122,6 +123,11 @@ export async function* erasePins (
       else yield { ...failure(cid, 'it is still pinned. Remove it with "pin rm" first'), remaining: [] }
     }
     if (targets.size === 0) continue
+    // The pin may have expired, or have been removed by a server that writes no withdrawals.
+    const removed = await Promise.all(
+      Array.from(targets.keys(), async (cid) => (await components.removals.get(cid))?.pin)
+    )
+    await components.withdrawals.withdraw(removed.flatMap((pin) => pin && isShared(pin) ? pin.cid.toString() : []))
     const list = [...targets.values()]
     const holders = await holdersOf(components, list.flat().map(({ cid }) => cid))
     const replies = new Map<Holder, Reply>(holders.map((holder) => [holder, []]))

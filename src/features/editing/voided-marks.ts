@@ -1,13 +1,11 @@
 /** Removes the voided share marks from the pinset, because tabs and servers before 0.8.0 know only the marks. */
-import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { type AbortOptions, monotonicTime } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { onlineServers } from '../../cluster/members/peer-profile.ts'
 import { withdraws } from '../../cluster/withdrawals/withdrawals.ts'
 import { markedPins } from '../../cluster/withdrawals/withdrawn-pinset.ts'
-import { isShared, unshared } from '../../model/pin/sharing.ts'
-import { conflictedPins } from '../../pinset/consensus/conflicts.ts'
+import { unshared } from '../../model/pin/sharing.ts'
 
 /** The interval in ms between two rounds. A mark stays for at least one, because its lift may be on its way. */
 export const sweepInterval = 30_000
@@ -48,7 +46,6 @@ export class MarkSweeper {
     const { withdrawals, withdrawals: { pinset }, consensus: { trust }, clock } = peer
     if (pinset === undefined || trust.includesSelf?.() === false) return
     if (!mayRewrite(peer)) return this.#seenAt.clear()
-    await this.#withdrawReappeared(abort)
     const [now, due] = [monotonicTime(clock), [] as string[]]
     for (const target of Array.from(pinset.voided)) {
       // A mark that arrives during the read adds its target again.
@@ -75,15 +72,5 @@ export class MarkSweeper {
       id.toString() < own && trust.isTrusted(id) && withdraws(monitor, id)
     )
     return Math.min(2 * before.length, maxRank)
-  }
-
-  /** Repair can bring back a pin that a peer without withdrawals has removed. A missing change would look the same. */
-  async #withdrawReappeared (abort: AbortOptions): Promise<void> {
-    const { withdrawals, freshness, consensus: { log: { pinset, reconciliation } } } = this.#peer
-    if (reconciliation === undefined || !freshness.permits('report')) return
-    for await (const { cid, kind } of conflictedPins(reconciliation, abort)) {
-      const pin = kind === 'reappeared' ? await pinset.get(CID.parse(cid), abort) : undefined
-      if (pin !== undefined && isShared(pin)) await withdrawals.withdraw([cid])
-    }
   }
 }

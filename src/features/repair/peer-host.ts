@@ -152,6 +152,13 @@ export class PeerHost implements ReconcilerHost {
     return await log.reconciliation?.write(pin, expected, options) ?? false
   }
 
+  /** A missing change can make a pin seem to have reappeared, so this needs a complete pinset. */
+  withdraw = async (cid: string, options: AbortOptions): Promise<void> => {
+    const { withdrawals, freshness, options: { followerMode }, consensus: { log } } = this.#components
+    const pin = followerMode || !freshness.permits('report') ? undefined : await log.pinset.get(CID.parse(cid), options)
+    if (pin !== undefined && isShared(pin)) await withdrawals.withdraw([cid])
+  }
+
   /** Like `peers`, without the cost of reading the metrics. */
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
 

@@ -284,7 +284,8 @@ export class Replication implements ReplicationService {
     await acceptance.require({ signal })
     const pin = await log.pinset.get(cid, { signal })
     if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
-    await log.delete(cid, { signal, unlessChanged: pin })
+    const remove = async (): Promise<void> => await log.delete(cid, { signal, unlessChanged: pin })
+    await this.#components.withdrawals.byUser(pin, undefined, remove, { signal })
     return pin
   }
 

@@ -215,18 +215,26 @@ it('repair does not keep a file public that an older server has removed meanwhil
     await script.wait(2 * gracePeriod)
     expect([hasCopy(other, file), await stateOn(home)]).toEqual([true, 'public'])
     await reconnect(script)
-    await script.wait(2 * minute)
+    await script.wait(gracePeriod)
     expect(await statesOn(home, other, older)).toEqual(['private', 'private', 'private'])
   })
 })
 
-it('an expiry writes no withdrawal, and the removal by a tab does', async () => {
+it('an expiry writes no withdrawal, and erasing the expired file does', async () => {
+  await scripted({ peers: 2 }, async (script, home) => {
+    const { withdrawals } = home.ipfs.peer.context
+    await script.add(home, file, { ...share, expireAt: script.cluster.clock.now() + minute })
+    await script.wait(15 * minute)
+    expect([await stateOn(home), withdrawals.records.version]).toEqual(['absent', 0])
+    await script.run(collect(home.peer.pinErase?.([file.root]) ?? expect.unreachable()))
+    expect(withdrawals.isWithdrawn(file.root.toString())).toBe(true)
+  })
+})
+
+it('a tab delivers the withdrawal of its offline removal, and lifts it with a share', async () => {
   await scripted({}, async (script, home, _, tab) => {
     await script.restart(tab, () => tab.ipfs.isTab = tab.ipfs.unpinsLikeTab = true)
     const records = () => [...home.ipfs.peer.context.withdrawals.records.all()]
-    await script.add(home, file, { ...share, expireAt: script.cluster.clock.now() + minute })
-    await script.wait(15 * minute)
-    expect([await stateOn(home), records()]).toEqual(['absent', []])
     await script.add(home, file, share)
     await goOffline(script, tab)
     await script.run(tab.peer.unpin(file.root))

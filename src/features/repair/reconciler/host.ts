@@ -81,6 +81,8 @@ export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
   partsOf?:
     | ((root: PinJson, options: AbortOptions) => Promise<ReadonlyArray<PinJson | undefined> | undefined>)
     | undefined
+  /** Ends the public link of a pin that has reappeared after its removal. */
+  withdraw?: ((cid: string, options: AbortOptions) => Promise<void>) | undefined
 }
 
 export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, StatusRequests {

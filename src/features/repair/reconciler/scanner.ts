@@ -239,7 +239,10 @@ export class Scanner {
     states.safe = pins - counts.under_replicated
     for await (const { cid, kind } of conflictedPins(this.#host, options)) {
       if (kind === 'overwritten') enqueue(0, cid)
-      else counts.reappeared++
+      else {
+        counts.reappeared++
+        await this.#host.withdraw?.(cid, options)
+      }
     }
     view.statuses.sweep()
     view.floors = floors
