@@ -153,7 +153,7 @@ export class EmbeddedIpfs implements SimIpfs {
         scrubInterval,
         lightPeer: this.isTab ? { keepEverywhere: true } : undefined,
         usedPinset: this.usedPinset,
-        traits: () => this.traits,
+        traits: () => this.gatewayUrl === '' ? this.traits : ['public', ...this.traits],
         tracker: { share: budget === 0 ? undefined : keepWithin(budget) }
       },
       (parts) => this.isTab ? undefined : new Replication(parts)

@@ -133,16 +133,15 @@ it('shares a file whose pin has not left the tab yet', async () => {
   })
 })
 
-it('does not report a file as private if the server has not learned that it is public', async () => {
+it('unshares a file although the server has not learned that it is public', async () => {
   await withTab({ memberList: true }, async ({ script, run, servers: [, { consensus, peer }], client }) => {
     // The server responds to calls, but receives no changes of the pinset.
     const policy = consensus.trust.policy as TrustPolicy
     const mocks = [vi.spyOn(policy, 'holds').mockReturnValue(true), vi.spyOn(policy, 'released').mockResolvedValue()]
     await run(client.pin(cid, { metadata: { [shareKey]: cid } }))
-    await expect(run(client.unshare(cid))).rejects.toThrow('may still serve it')
+    expect(await run(client.unshare(cid))).toBe(true)
     for (const mock of mocks) mock.mockRestore()
     await script.wait(2 * minute)
-    // The server has applied the saved unshare to the pin that arrived later.
     expect(isShared(await peer.pinGet(file.root))).toBe(false)
   })
 })
@@ -210,6 +209,8 @@ it('accepts no creator that the caller names', async () => {
 it('says why no server can be used, and revokes through the one that is left', async () => {
   await withTab({}, async (scene) => {
     const { script, run, servers: [first, second], tab, client: { links }, servedBy } = scene
+    first.ipfs.traits = ['public']
+    await script.wait(minute)
     const { id, url } = await run(links.create({ cid }))
     script.cluster.network.partition([first.id])
     expect(await run(links.revoke(id))).toEqual({ unconfirmed: [first.name] })

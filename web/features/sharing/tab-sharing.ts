@@ -21,6 +21,7 @@ import type { Codec } from '../../../src/base/encoding/json-codec.ts'
 import { isRefusal } from '../../../src/cluster/errors.ts'
 import { currentHeads, reachesHeads } from '../../../src/cluster/members/known-changes.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import { withdraws } from '../../../src/cluster/withdrawals/withdrawals.ts'
 import { isShared, shareKey } from '../../../src/model/pin/sharing.ts'
 import type { SharingMessage } from '../../../src/network/rpc/methods.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
@@ -89,7 +90,7 @@ function forwardedLinks (tab: ClusterPeer, servers: Servers): LinkService {
   }
 }
 
-/** A server that has not received the mark of a pin finds nothing to unshare, and the pin stays public. */
+/** A server before 0.8.0 that has not received the mark of a pin finds nothing to unshare, and the pin stays public. */
 const notInSync = 'the file may still be public, because this tab and the server are not in sync. Try again in a moment'
 
 async function isSharedHere ({ context }: ClusterPeer, cid: string, options: AbortOptions): Promise<boolean> {
@@ -119,7 +120,9 @@ const markRoute = (tab: ClusterPeer, servers: Servers): RestRoute =>
       if (!tab.context.freshness.is('partial')) await reachesHeads(tab.context, heads, { signal })
       const result = replyOf(editingApi.pinSet.lines, json)
       const isDoubtful = mark === null && result.outcome === 'unchanged' && await isSharedHere(tab, cid, { signal })
-      yield isDoubtful ? { cid, outcome: 'failed' as const, error: notInSync } : result
+      if (!isDoubtful) yield result
+      else if (withdraws(tab.context.monitor, server)) yield { ...result, outcome: 'changed' as const }
+      else yield { cid, outcome: 'failed' as const, error: notInSync }
     }
   })
 
