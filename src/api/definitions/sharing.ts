@@ -56,6 +56,6 @@ export const sharingApi = define({
   }).about({
     summary: 'List the servers that may not know of an unshare or a removal',
     description: 'It first sends the withdrawals to the other trusted servers, and waits for up to 10 seconds.',
-    returns: 'up to 16 servers that have not confirmed, and that may serve content or have a job'
+    returns: 'up to 16 trusted servers that are offline or have not confirmed, first those that may serve content'
   })
 })

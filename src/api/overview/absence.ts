@@ -27,9 +27,10 @@ export function waitingText (inventory: Inventory, noun: Noun): string {
 /** Returns one sentence about the portable servers that are away, or undefined if none is. */
 export function awayNote (inventory: Inventory, noun: Noun, formatTime?: TimeFormat): string | undefined {
   const away = absentOf(inventory, 'away')
-  return away.length === 0
-    ? undefined
-    : `${absenceText(away, 'away', formatTime)}, and ${waitingText(inventory, noun)}.`
+  if (away.length === 0) return undefined
+  // A file that has not been checked yet may be waiting.
+  const isKnown = inventory.waiting !== undefined || inventory.states.unknown.files === 0
+  return `${absenceText(away, 'away', formatTime)}${isKnown ? `, and ${waitingText(inventory, noun)}` : ''}.`
 }
 
 /** Says when the first of these absences raises an alert. */

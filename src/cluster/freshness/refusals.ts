@@ -18,7 +18,7 @@ const reasons: Readonly<Record<Exclude<PinsetState, 'current'>, string>> = {
   cutOff: 'this machine is in contact with no other server, so it may lack changes. Connect it to one. If the others '
     + 'are gone for good, remove them with "pinswarm peers rm"',
   olderAway: 'a server that runs Go IPFS Cluster or pinswarm before 0.8.0 is offline, and may have unshared it. Start '
-    + 'that server. If it is gone for good, remove it with "pinswarm peers rm"',
+    + 'the offline servers that "pinswarm status" lists. If one is gone for good, remove it with "pinswarm peers rm"',
   partial: 'this tab keeps only the pins that it uses. Use a server, or call synced() first',
   lost: 'this machine has lost changes of the pinset. Connect it to a server that has them, or continue without them '
     + 'with "pinswarm health sync --give-up"'

@@ -32,7 +32,7 @@ function otherServers ({ self, withdrawals, monitor, consensus: { trust } }: Pee
 }
 
 /**
- * Lists the servers with a gateway or a job that have not stored the withdrawals. A server before 0.8.0 takes none, so
+ * Lists the servers that have not stored the withdrawals. It waits only for those with a gateway or a job. A server before 0.8.0 takes none, so
  * it counts as reached once `isSharedOn` returns false for it. `isAlone` is true if no other server was reached.
  */
 export async function unreachedServers (
@@ -62,7 +62,7 @@ export async function unreachedServers (
       }
     })
   )
-  const servers = all.filter((server) => matters(server) && !reached.has(server)).map((server) => ({
+  const servers = all.filter((server) => !reached.has(server)).map((server) => ({
     name: machineName(server.id, server.name),
     mayServe: mayServe(server),
     hasJobs: server.traits?.includes('jobs') === true

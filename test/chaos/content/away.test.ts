@@ -202,7 +202,7 @@ it.for([['public'], ['jobs'], []] as const)(
       expect([outcome, unconfirmed, await stateOn(other)])
         .toEqual(['changed', trait === 'public' ? [laptop.name] : undefined, 'private'])
       expect((await script.run(unreachedServers(home.ipfs.peer.context, {}))).servers)
-        .toEqual(traits.map(() => ({ name: laptop.name, mayServe: trait === 'public', hasJobs: trait === 'jobs' })))
+        .toEqual([{ name: laptop.name, mayServe: trait === 'public', hasJobs: trait === 'jobs' }])
     })
   }
 )

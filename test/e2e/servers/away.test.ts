@@ -1,5 +1,6 @@
 /** Runs the commands of a laptop that is used while the server at home is out of reach. */
 import { expect, test, vi } from 'vitest'
+import { run } from '../../processes.ts'
 import { createWithGateway, sharedMachines } from './support.ts'
 
 const machines = sharedMachines()
@@ -18,7 +19,11 @@ test('a laptop that is away refuses nothing, and makes nothing public again', as
   })
   await laptop.stop()
   // The laptop has no gateway.
-  expect(await home.pinswarm('unshare removed')).toContain('is no longer shared')
+  const { code, stderr } = await run('pinswarm', ['unshare', 'removed'], { env: home.env })
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringContaining('Any private link that laptop created while out of reach')
+  ])
   await home.pinswarm(`pin rm ${removed}`)
   await home.stop('SIGKILL')
 
@@ -37,4 +42,11 @@ test('a laptop that is away refuses nothing, and makes nothing public again', as
   await expect.poll(async () => (await home.visit(`/ipfs/${kept}`)).status).toBe(404)
   await home.pinswarm('share removed')
   await expect.poll(async () => (await home.visit(`/ipfs/${removed}`)).status).toBe(200)
+
+  await vi.waitFor(async () =>
+    expect((await laptop.client.pinGet(removed)).metadata).toHaveProperty(['pinswarm.share'])
+  )
+  await home.stop()
+  const removal = await run('pinswarm', ['rm', 'removed'], { env: laptop.env })
+  expect([removal.code, removal.stderr]).toEqual([0, expect.stringContaining('This has not reached home yet')])
 })

@@ -11,16 +11,29 @@ interface Ended {
   readonly wasPublic: boolean
   /** True if a job may publish the name again. */
   readonly isName: boolean
+  /** True if the private links were to end too. @default false */
+  readonly endsLinks?: boolean
 }
 
-export async function mentionUnreached (context: CtlContext, { wasPublic, isName }: Ended): Promise<void> {
+export async function mentionUnreached (
+  context: CtlContext,
+  { wasPublic, isName, endsLinks = false }: Ended
+): Promise<void> {
   const { client, signal } = context
-  if (!wasPublic && !isName) return
+  if (!wasPublic && !isName && !endsLinks) return
   // Go peers and earlier releases lack the route, and an upload token may not use it.
   const { servers = [] } =
     await clientOf(sharingApi, client, { signal }).unreached().catch(() => signal.throwIfAborted()) ?? {}
   const withJobs = servers.flatMap(({ name, has_jobs }) => isName && has_jobs ? name : [])
   note(context, ...unshareNotes(servers.flatMap(({ name, may_serve }) => wasPublic && may_serve ? name : [])))
+  if (endsLinks && servers.length > 0) {
+    note(
+      context,
+      `Any private link that ${
+        shortList(servers.map(({ name }) => name))
+      } created while out of reach is not revoked. To check later, run: ${context.program} share --links`
+    )
+  }
   if (withJobs.length === 0) return
   note(
     context,

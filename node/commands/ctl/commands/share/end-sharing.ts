@@ -239,7 +239,7 @@ export async function endSharing (
   const isName = [...results].some(([target, changed]) =>
     changed && publishedName(target) !== undefined && innerPath(target) === ''
   )
-  await mentionUnreached(context, { wasPublic: false, isName })
+  await mentionUnreached(context, { wasPublic: false, isName, endsLinks: results.size > 0 })
   failOn([
     ...failures(failed, 'file'),
     ...failures(requested.size - revoked.size, 'link'),

@@ -33,7 +33,9 @@ export async function enableGateway (
     const isAccepted = hasTerminal()
       && await askToConfirm('Turn on the gateway?', context)
     if (!isAccepted) {
-      throw new UsageError('nothing was shared, because the gateway is off. To turn it on, add --gateway on')
+      throw new UsageError(
+        'nothing was shared, because the gateway is off. To turn it on, add --gateway on. To use the gateway of another server instead, set gateway.url in service.json to its address'
+      )
     }
   }
   await calls.gatewayEnable()

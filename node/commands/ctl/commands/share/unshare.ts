@@ -33,7 +33,7 @@ Connected machines stop serving the content within seconds, and end running down
 made remain. If another shared file or private link still opens the content, or a server that may have a gateway is out of reach, the command
 names it, and exits with 1. A link of another name that opens only some of the files gets a warning.
 
-An unshare is final: servers that are offline apply it when they return, and only another share ends it.`,
+The end of a public link is final: servers that are offline apply it when they return, and only another share lifts it.`,
   examples: [
     ['unshare photos', 'end all links to a file'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
