@@ -1,7 +1,7 @@
 /** Runs the commands of a laptop that is used while the server at home is out of reach. */
 import { expect, test, vi } from 'vitest'
 import { run } from '../../processes.ts'
-import { createWithGateway, sharedMachines } from './support.ts'
+import { crash, createWithGateway, sharedMachines } from './support.ts'
 
 const machines = sharedMachines()
 
@@ -18,7 +18,8 @@ test('a laptop that is away refuses nothing, and makes nothing public again', as
     }
   })
   await laptop.stop()
-  // The laptop has no gateway.
+  await crash(home)
+  // Even after a restart, the server knows that the laptop has no gateway.
   const { code, stderr } = await run('pinswarm', ['unshare', 'removed'], { env: home.env })
   expect([code, stderr]).toEqual([
     0,
