@@ -3,7 +3,7 @@ import { linkRoutes } from '../../../src/api/routes/links.ts'
 import { sharingRoutes, unreachedRoutes } from '../../../src/api/routes/sharing.ts'
 import type { TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
 import { serverLinks } from '../../../src/api/sharing/server-links.ts'
-import type { ComponentLogger, Startable } from '../../../src/base/component.ts'
+import { type ComponentLogger, errorText, type Startable } from '../../../src/base/component.ts'
 import type { Store } from '../../../src/base/store/store.ts'
 import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
@@ -106,6 +106,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     openness: () => ({ servesAll: servesAll(listeners()), kubo: config().ipfsConnector.kind === 'ipfshttp' })
   })
   const ipns = await openIpnsAddresses({ ...components, content })
+  let hasGateway = listeners().gateway !== undefined
   const gateway = new GatewayListener({
     wanted: () => listeners().gateway,
     createServer: async (initial) => {
@@ -122,7 +123,13 @@ export async function openSharing (components: SharingComponents): Promise<Shari
         () => config().gateway ?? initial
       )
     },
-    onUpdated: () => announcing?.gatewayAddress?.report(),
+    onUpdated: () => {
+      announcing?.gatewayAddress?.report()
+      if (hasGateway === (listeners().gateway !== undefined)) return
+      hasGateway = !hasGateway
+      // An unshare on another server must know of this gateway, even if this machine leaves before its next ping.
+      peer.announce().catch((error: unknown) => log.debug('failed to announce the gateway:', errorText(error)))
+    },
     log
   })
   const running = (): GatewayConfig | undefined => gateway.addresses().length > 0 ? listeners().gateway : undefined

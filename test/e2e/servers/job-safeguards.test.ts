@@ -7,7 +7,7 @@ import { sharedMachines } from './support.ts'
 
 const machines = sharedMachines()
 
-test('jobs undo no unshare and no removal that their server has missed, and fill no mount point', async () => {
+test('jobs that have missed an unshare or a removal make nothing public, and fill no mount point', async () => {
   const root = await temporaryFolder()
   const [source, mount] = [join(root, 'source'), join(root, 'mount')]
   await mkdir(source)
@@ -34,18 +34,18 @@ test('jobs undo no unshare and no removal that their server has missed, and fill
   expect(await readdir(mount)).toEqual([])
 
   await laptop.stop()
-  await expect(home.pinswarm('unshare public')).rejects.toThrow('A gateway on laptop may still serve it')
+  await home.pinswarm('unshare public')
   await home.pinswarm('name rm --yes private')
   await home.stop()
   await writeFile(join(source, 'a'), 'three')
   await laptop.start()
-  for (const name of ['public', 'private']) {
-    await expect(laptop.pinswarm(`jobs run ${name}`)).rejects.toThrow('in contact with no other server')
-  }
+  for (const name of ['public', 'private']) await laptop.pinswarm(`jobs run ${name}`)
 
   await home.start()
-  await expect.poll(async () => await laptop.client.names.get('private'), { timeout: 120_000 }).toBeUndefined()
-  await expect(laptop.pinswarm('jobs run private')).rejects.toThrow('a job never creates a name')
+  for (const name of ['public', 'private']) {
+    await expect.poll(async () => await home.pinswarm(`cat ${name}/a`), { timeout: 120_000 }).toBe('three')
+    expect((await home.client.names.get(name))?.versions.filter(({ shared }) => shared)).toEqual([])
+  }
+  await expect.poll(async () => (await laptop.client.names.get('public'))?.current.shared).toBe(false)
   await expect(laptop.pinswarm('jobs run public')).rejects.toThrow('a job never shares a name')
-  expect((await home.client.names.get('public'))?.versions).toMatchObject([{ shared: false }, { shared: false }])
 })

@@ -395,7 +395,7 @@ it('unshares a name with a scoped token, and says what it cannot check without `
 it('fails a revocation if the content stays public, or if a server has not confirmed it', async () => {
   const peer = await start(withGateway)
   const [root] = await addPhotos(peer)
-  const other = await start({ CLUSTER_PEERNAME: 'attic' }, peer)
+  const other = await start({ ...withGateway, CLUSTER_PEERNAME: 'attic' }, peer)
   const [first, second] = [await share(peer, `${root}/z.txt`), await share(peer, `${root}/trip`)]
   await other.stop()
   expect(await pinswarm(peer, 'unshare', first)).toMatchObject(failure('has not reached attic'))
