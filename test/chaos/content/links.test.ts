@@ -13,6 +13,8 @@ const servedBy = async (script: Script, token: string): Promise<readonly boolean
 
 it('a revocation wins over later writes of the pin on the other side of a partition', async () => {
   await scripted({}, async (script, a, b, c) => {
+    a.ipfs.traits = ['public']
+    await script.wait(minute)
     await script.add(a, file)
     const [revoked, kept] = [await script.run(createLink(a, file)), await script.run(createLink(a, file))]
     expect(await servedBy(script, revoked.token)).toEqual([true, true, true])

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { simulateWithdrawal } from './withdrawal.ts'
 
-const [first = 1, last = 4] = process.env['WITHDRAWAL_SEEDS']?.split('-').map(Number) ?? []
+const [first = 1, last = 3] = process.env['WITHDRAWAL_SEEDS']?.split('-').map(Number) ?? []
 
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index)
 

@@ -80,7 +80,11 @@ export async function openApp (internet: Internet, host: Host): Promise<App> {
   const [[url], browser] = await Promise.all([once(server.stdout, 'data'), launchBrowser(internet, host)])
   const { origin } = new URL(String(url))
   const page = await browser.newPage()
+  const failures: string[] = []
+  page.on('requestfailed', (request) => failures.push(`${request.url()}: ${request.failure()?.errorText}`))
+  page.on('pageerror', ({ message }) => failures.push(message))
   await page.goto(origin)
+  if (!await page.evaluate(() => 'app' in globalThis)) throw new Error(`the page did not load: ${failures.join(', ')}`)
   return { origin, browser, page }
 }
 
