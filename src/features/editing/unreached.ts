@@ -4,7 +4,7 @@ import { within } from '../../base/async/signals.ts'
 import { type AbortOptions, errorText } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
-import { isConnected, isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
+import { isConnected, isOnline, onlineServers, profileOf } from '../../cluster/members/peer-profile.ts'
 import { mayServe, type OtherServer } from '../../cluster/withdrawals/withdrawals.ts'
 
 /** How long the other servers are awaited, in ms. */
@@ -43,7 +43,9 @@ export async function unreachedServers (
   const { withdrawals, monitor, transport, clock, log } = peer
   const all = otherServers(peer)
   const reachable = all.filter(({ id }) => isConnected(transport, id) || isOnline(monitor, id))
-  const matters = (server: OtherServer): boolean => mayServe(server) || server.traits?.includes('jobs') === true
+  // Go IPFS Cluster has no gateway.
+  const serves = (server: OtherServer): boolean => mayServe(server) && profileOf(monitor, server.id).kind !== 'go'
+  const matters = (server: OtherServer): boolean => serves(server) || server.traits?.includes('jobs') === true
   async function reach ({ id }: OtherServer, limited: AbortOptions): Promise<void> {
     if (await withdrawals.offer(id, limited)) return
     for (let attempt = 1; await isSharedOn?.(id, limited) === true; attempt++) {
@@ -64,7 +66,7 @@ export async function unreachedServers (
   )
   const servers = all.filter((server) => !reached.has(server)).map((server) => ({
     name: machineName(server.id, server.name),
-    mayServe: mayServe(server),
+    mayServe: serves(server),
     hasJobs: server.traits?.includes('jobs') === true
   }))
   const first = servers.toSorted((one, other) => Number(other.mayServe) - Number(one.mayServe)).slice(0, maxServers)

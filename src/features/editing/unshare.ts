@@ -40,7 +40,8 @@ export async function completeUnshare (
       abort.signal?.throwIfAborted()
       log.warn('failed to remove the mark of an unshared pin, which stays private:', errorText(error))
     })
-    const { servers, isAlone } = await unreachedServers(peer, abort, isSharedOn)
+    // With Raft, an online voter has the removal of the marks once it is committed.
+    const { servers, isAlone } = await unreachedServers(peer, abort, consensus.name === 'raft' ? undefined : isSharedOn)
     // The exchange may have brought an earlier share with a higher number, if this clock is behind.
     const lifted = isRepeat ? [] : targets.filter((target) => !withdrawals.isWithdrawn(target))
     const unconfirmed = servers.flatMap(({ name, mayServe }) => mayServe ? name : [])
