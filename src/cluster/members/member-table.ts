@@ -64,6 +64,8 @@ export class MemberTable {
     if (!isSaved && member.kind === 'server') {
       this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember(member) })
     }
+    // A tab counts as a server until its first ping, and would return as one after a restart.
+    if (before?.kind === 'server' && member.kind === 'tab') this.#unsaved.set(key, { type: 'del', key: prefix + key })
     if (isChanged) this.#components.onChange(plain(member))
   }
 

@@ -190,10 +190,11 @@ class WithdrawalRun {
       if (item === undefined) await this.#publish(member, true)
       else await (kind === 'add' ? this.#add(member, item) : this.#edit(member, item, { name: `${++this.#edits}` }))
     })
-    const isExpected = /never (?:shares|creates)|not part of|not enough|could not|no online/.test(
-      error ?? 'never shares'
-    )
-    if (!isExpected && this.#older === undefined) this.cluster.fail(`a rewrite was refused: ${error}`)
+    if (error === undefined || /never (?:shares|creates)|not part of|not enough|could not|no online/.test(error)) return
+    // A holder from which the machine has never had a ping is of an unknown release.
+    const mayKnowOlder = this.#older !== undefined
+      || member.peer.members().some(({ lastSeen }) => lastSeen === undefined)
+    if (!mayKnowOlder) this.cluster.fail(`a rewrite was refused: ${error}`)
   }
 
   async #withdraw (member: Member, item: Item): Promise<void> {
