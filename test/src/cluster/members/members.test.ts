@@ -57,6 +57,22 @@ it('marks a disconnected server as "silent" with its last-seen time, and as "pre
   expect(changes.filter((change) => change.startsWith('peer-3'))).toEqual(['peer-3 silent', 'peer-3 present'])
 })
 
+it('does not remember a tab as a server because a pin was allocated to it before its first ping', async () => {
+  const [cluster, store] = [new TestCluster(), new MemoryStore()]
+  const [server, tab] = [
+    cluster.create({ components: { store } }),
+    cluster.create({ lightPeer: { keepEverywhere: false } })
+  ]
+  await server.peer.start()
+  await cluster.clock.advance(10_000)
+  await server.peer.consensus.log.put({ ...pinWith(testCid(1), {}), allocations: [tab.id] })
+  await cluster.until(async () => expect(await store.has(`/member/${tab.id.toString()}`)).toBe(true))
+  await tab.peer.start()
+  await cluster.network.connectAll()
+  await cluster.until(() => expect(seenBy(server)).toEqual([['peer-2', 'present', 'tab']]))
+  await cluster.until(async () => expect(await store.has(`/member/${tab.id.toString()}`)).toBe(false))
+})
+
 it('removes a closed browser tab from the peer list', async () => {
   const cluster = new TestCluster()
   const [server, tab] = [cluster.create(), cluster.create({ lightPeer: { keepEverywhere: false } })]
