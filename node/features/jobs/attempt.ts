@@ -14,10 +14,16 @@ export interface Attempt extends Pick<Run, 'job' | 'firstArgs' | 'signal'> {
   readonly onNotice: (text: string) => void
 }
 
+export interface Outcome extends RunResult {
+  /** The paths that a successful run has left out. */
+  readonly leftOut?: readonly string[] | undefined
+}
+
 /** Never rejects. The reason for a failure is the command's error message, or else the last line on its stderr. */
-export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...run }: Attempt): Promise<RunResult> {
+export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...run }: Attempt): Promise<Outcome> {
   const log = new RunLog(logs)
   const seen = { isStored: false, hasError: false, reason: '' }
+  let leftOut: Outcome['leftOut']
   const onOutput: Run['onOutput'] = (line) => {
     log.add(line)
     const { stream, text } = line
@@ -34,7 +40,10 @@ export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...
     onOutput,
     onMessage: (message) => {
       seen.isStored ||= message === 'stored'
-      if (typeof message === 'object') onNotice(message.notice.slice(0, maxReason))
+      if (typeof message === 'object') {
+        if ('leftOut' in message) leftOut = message.leftOut
+        else onNotice(message.notice.slice(0, maxReason))
+      }
       onProgress()
     }
   }).catch((error: unknown) => {
@@ -43,6 +52,6 @@ export async function attempt (launch: Launch, { logs, onProgress, onNotice, ...
   })
   if (exitCode !== 0 && run.signal.aborted) report(run.signal.reason)
   log.close()
-  if (exitCode === 0 || seen.isStored) return { exitCode }
+  if (exitCode === 0 || seen.isStored) return { exitCode, leftOut }
   return { exitCode, error: seen.reason || `the command exited with code ${exitCode}` }
 }

@@ -8,7 +8,7 @@ import { jobKinds, type JobStatus } from '../../../src/features/jobs/types.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { writeDurable } from '../../system/durable-write.ts'
 import { codeOf, withHandle } from '../../system/files.ts'
-import type { Job } from './job.ts'
+import { type Job, maxLeftOut } from './job.ts'
 
 /** The server's record of a job. It repeats a part of the definition, to describe a job whose definition is damaged. */
 export type JobState = Omit<JobStatus, 'id'>
@@ -21,7 +21,7 @@ export interface RunRequest {
 
 export interface RunResult {
   readonly exitCode: number
-  /** Why the run failed. Undefined if it succeeded, which a publish can do with an exit code other than 0. */
+  /** Why the run failed. Undefined if it succeeded, which it can do with an exit code other than 0. */
   readonly error?: string | undefined
 }
 
@@ -47,6 +47,11 @@ const maxSize = 1_000_000
 const idPattern = /^[\w-]{1,100}$/
 
 const amount = json.checked(json.integer, (value) => Number.isSafeInteger(value) && value >= 0, 'a time is invalid')
+const leftOutFile = json.struct({
+  path: json.text,
+  since: json.checked(amount, (value) => !Number.isNaN(new Date(value).getTime()), 'a date is invalid'),
+  uptime: amount
+})
 const description = {
   kind: json.choice(jobKinds),
   target: json.text,
@@ -65,7 +70,10 @@ const codecs: { readonly [Kind in keyof Contents]: json.Codec<Contents[Kind]> } 
     lastSuccess: amount,
     uptimeSinceSuccess: amount,
     lastError: json.optional(json.text),
-    isRunning: json.boolean
+    isRunning: json.boolean,
+    leftOut: json.optional(
+      json.checked(json.listOf(leftOutFile), ({ length }) => length <= maxLeftOut, 'too many files')
+    )
   }),
   request: json.struct({ job: jobJson, firstArgs: json.optional(json.listOf(json.text)) }),
   reply: json.struct({

@@ -1,4 +1,5 @@
 /** Defines a job, and how a server and the child process of a run communicate. */
+import { isObject } from '../../../src/base/encoding/object-fields.ts'
 import type { JobKind } from '../../../src/features/jobs/types.ts'
 import type { OutputLine } from './run-log.ts'
 
@@ -21,15 +22,29 @@ export const runVariable = 'PINSWARM_JOB'
 /** The job's interval in ms. */
 export const intervalVariable = 'PINSWARM_JOB_INTERVAL'
 
-/**
- * `progress` means that the work has advanced. `stored` makes a publish a success, whatever its exit code. A `notice` is raised
- * as an alert that has no end.
- */
-export type JobMessage = 'progress' | 'stored' | { readonly notice: string }
+/** The number of left-out files that a run reports and a job remembers, and the length at which a path is cut off. */
+export const [maxLeftOut, maxLeftOutPath] = [100, 1000]
 
-export const isJobMessage = (value: unknown): value is JobMessage =>
-  value === 'progress' || value === 'stored'
-  || (typeof value === 'object' && value !== null && 'notice' in value && typeof value.notice === 'string')
+/**
+ * - `progress` means that the work has advanced.
+ * - `stored` makes the run a success, whatever its exit code.
+ * - `leftOut` names the files that such a run has not stored. Send it first, so that `stored` never arrives without it.
+ * - A `notice` is raised as an alert that has no end.
+ */
+export type JobMessage = 'progress' | 'stored' | { readonly leftOut: readonly string[] } | { readonly notice: string }
+
+export function isJobMessage (value: unknown): value is JobMessage {
+  if (!isObject(value)) return value === 'progress' || value === 'stored'
+  const { leftOut, notice } = value
+  return 'leftOut' in value
+    ? Array.isArray(leftOut) && leftOut.every((path) => typeof path === 'string')
+    : typeof notice === 'string'
+}
+
+/** Returns the message about these files. Sorting lets every run report the same ones, if there are too many. */
+export const leftOutMessage = (paths: Iterable<string>): { readonly leftOut: readonly string[] } => ({
+  leftOut: [...paths].sort().slice(0, maxLeftOut)
+})
 
 /** The time in ms that a run gets to clean up after it is asked to stop. Its process is then killed. */
 export const stopGrace = 20_000

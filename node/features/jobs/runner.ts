@@ -2,9 +2,10 @@
 import { copyFile } from 'node:fs/promises'
 import { errorText, type Logger } from '../../../src/base/component.ts'
 import type { JobStatus, LocalJobs } from '../../../src/features/jobs/types.ts'
-import { attempt } from './attempt.ts'
-import { idsOf, type JobFiles, type RunRequest, type RunResult, unknownState } from './job-files.ts'
+import { attempt, type Outcome } from './attempt.ts'
+import { idsOf, type JobFiles, type RunRequest, unknownState } from './job-files.ts'
 import type { Launch } from './job.ts'
+import { leftOutAfter } from './left-out.ts'
 import { RunLog } from './run-log.ts'
 import { Schedule, type ScheduleComponents } from './schedule.ts'
 
@@ -195,7 +196,7 @@ export class JobRunner implements LocalJobs {
     }
   }
 
-  async #finish ({ job, firstArgs }: RunRequest, request: string, result: RunResult): Promise<void> {
+  async #finish ({ job, firstArgs }: RunRequest, request: string, result: Outcome): Promise<void> {
     const files = this.#files
     if (!this.#requests.has(request)) {
       await files.remove(request, 'reply', 'output')
@@ -203,8 +204,10 @@ export class JobRunner implements LocalJobs {
     }
     if (firstArgs !== undefined && result.error === undefined) {
       await this.#try('saving the state of a job', async () => {
-        const success = { lastSuccess: this.#components.clock.now(), uptimeSinceSuccess: 0, isRunning: false }
-        await files.write(job.id, 'state', { ...job, ...success })
+        const [now, replaced] = [this.#components.clock.now(), this.list().find(({ id }) => id === job.id)]
+        const success = { lastSuccess: now, uptimeSinceSuccess: 0, isRunning: false }
+        const leftOut = leftOutAfter(replaced?.leftOut, result.leftOut, now)
+        await files.write(job.id, 'state', { ...job, ...success, leftOut })
         await copyFile(files.pathOf(request, 'output'), files.pathOf(job.id, 'log'))
       })
     }

@@ -4,8 +4,10 @@
  */
 import { backoffTime } from '../../../src/base/async/backoff.ts'
 import { type Clock, monotonicTime } from '../../../src/base/component.ts'
+import type { Outcome } from './attempt.ts'
 import type { StoredJob } from './job-files.ts'
 import type { Job } from './job.ts'
+import { aged, leftOutAfter } from './left-out.ts'
 
 const [minute, hour] = [60_000, 3_600_000]
 /** A call of `advance` that is this late means that the machine has slept, or that its clock was set forward. */
@@ -29,6 +31,8 @@ interface Entry {
   endedAt: number
   lastError: string | undefined
   failures: number
+  /** Their running times are those at the last success. */
+  leftOut: StoredJob['leftOut']
 }
 
 export class Schedule {
@@ -73,19 +77,27 @@ export class Schedule {
     for (const id of this.#entries.keys()) if (!jobs.some((job) => job.id === id)) this.#entries.delete(id)
     for (const stored of jobs) {
       const { id, lastSuccess, uptimeSinceSuccess, lastError } = stored
-      const entry = this.#entries.get(id)
-        ?? { stored, lastSuccess, succeededAt: this.#uptime - uptimeSinceSuccess, endedAt: 0, lastError, failures: 0 }
+      const entry = this.#entries.get(id) ?? {
+        stored,
+        lastSuccess,
+        succeededAt: this.#uptime - uptimeSinceSuccess,
+        endedAt: 0,
+        lastError,
+        failures: 0,
+        leftOut: aged(stored.leftOut, -uptimeSinceSuccess)
+      }
       this.#entries.set(id, { ...entry, stored, ...stored.job === undefined && { lastError } })
     }
   }
 
   list (): StoredJob[] {
-    return [...this.#entries.values()].map(({ stored, lastSuccess, succeededAt, lastError }) => ({
+    return [...this.#entries.values()].map(({ stored, lastSuccess, succeededAt, lastError, leftOut }) => ({
       ...stored,
       lastSuccess,
       uptimeSinceSuccess: Math.round(this.#uptime - succeededAt),
       lastError,
-      isRunning: stored.id === this.#running
+      isRunning: stored.id === this.#running,
+      leftOut: aged(leftOut, this.#uptime - succeededAt)
     }))
   }
 
@@ -105,7 +117,7 @@ export class Schedule {
   }
 
   /** Ends the current run. Without an outcome, the job stays as it was. */
-  end (outcome?: { readonly error?: string | undefined }): void {
+  end (outcome?: Omit<Outcome, 'exitCode'>): void {
     const entry = this.#entries.get(this.#running ?? '')
     this.#running = undefined
     if (entry === undefined || outcome === undefined) return
@@ -114,6 +126,8 @@ export class Schedule {
     entry.failures = outcome.error === undefined ? 0 : entry.failures + 1
     if (outcome.error !== undefined) return
     entry.lastSuccess = this.#components.clock.now()
+    const before = aged(entry.leftOut, this.#uptime - entry.succeededAt)
+    entry.leftOut = leftOutAfter(before, outcome.leftOut, entry.lastSuccess)
     entry.succeededAt = this.#uptime
   }
 

@@ -12,6 +12,15 @@ export interface JobSummary {
   readonly lastSuccess: number
 }
 
+/** A file that the successful runs of a job have left out without a break. */
+export interface LeftOutFile {
+  readonly path: string
+  /** The end of the first of these runs, as Unix time in ms. */
+  readonly since: number
+  /** How long the server has run since then, in ms. */
+  readonly uptime: number
+}
+
 /** What a server knows about one of its own jobs. */
 export interface JobStatus extends JobSummary {
   readonly id: string
@@ -22,6 +31,8 @@ export interface JobStatus extends JobSummary {
   /** Why the last run failed. Undefined if it succeeded. */
   readonly lastError?: string | undefined
   readonly isRunning: boolean
+  /** The files that the last successful run has left out, oldest first. Undefined if there are none. */
+  readonly leftOut?: readonly LeftOutFile[] | undefined
 }
 
 /** The jobs of one server. */

@@ -4,6 +4,7 @@ import {
   choice,
   type Infer,
   integer,
+  listOf,
   object,
   optional,
   peerId,
@@ -18,12 +19,15 @@ export const jobJson = object({
   kind: choice(jobKinds),
   interval_seconds: integer,
   last_success: timeText.about('by the clock of the server that runs the job'),
-  overdue: boolean.about('whether the job has been without a success for long enough to raise an alert'),
+  overdue: boolean.about(
+    'whether the job has been without a success, or has left out a file, for long enough to raise an alert'
+  ),
   local: optional(object({
     id: text,
     target: text.about('the published name, or the folder of the backup'),
     running: boolean,
-    error: optional(text).about('why the last run failed')
+    error: optional(text).about('why the last run failed'),
+    left_out: optional(listOf(text)).about('the files that the last successful run has left out; at most 100')
   })).about('set only for the jobs of the contacted server')
 })
 export type JobView = Infer<typeof jobJson>

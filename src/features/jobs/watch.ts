@@ -94,7 +94,13 @@ export class JobWatch implements Startable {
     return [
       ...jobs.list().map((job) => ({
         ...viewOf(self, options.peername, job, isOverdue(job)),
-        local: { id: job.id, target: job.target, running: job.isRunning, error: job.lastError }
+        local: {
+          id: job.id,
+          target: job.target,
+          running: job.isRunning,
+          error: job.lastError,
+          left_out: job.leftOut?.map(({ path }) => path)
+        }
       })),
       ...this.#servers().flatMap(({ id, name }) =>
         this.#remote.of(id.toString()).map((report) => viewOf(id, name, report, isSilent(report)))

@@ -1,5 +1,6 @@
 /** `pinswarm jobs`. */
 import { resolve } from 'node:path'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { lastOutput, listJobs, removeJob, type StoredJob } from '../../../features/jobs/job-folder.ts'
 import { isFolderLocked } from '../../../folder/lock.ts'
@@ -46,7 +47,8 @@ const jsonOf = (job: StoredJob, now: number) => ({
   last_success: isoTime(job.lastSuccess),
   next_run: isoTime(nextRunOf(job, now)),
   last_error: job.lastError ?? null,
-  running: job.isRunning
+  running: job.isRunning,
+  left_out: (job.leftOut ?? []).map(({ path, since }) => ({ path, since: isoTime(since) }))
 })
 
 function rowOf (job: StoredJob, now: number): readonly string[] {
@@ -58,7 +60,7 @@ function rowOf (job: StoredJob, now: number): readonly string[] {
 
 export const ls = command({
   description:
-    `Lists the jobs of this machine, with their last success, their next run and their last error. A job is a \`publish\` or a \`backup\` that was run with --every. To change it, repeat that command.`,
+    `Lists the jobs of this machine, with their last success, their next run, their last error, and the files that they have left out. A job is a \`publish\` or a \`backup\` that was run with --every. To change it, repeat that command.`,
   examples: [['jobs', 'list the jobs'], ['--enc json jobs', 'also print their arguments']],
   isOffline,
   run: async (context) => {
@@ -72,7 +74,14 @@ export const ls = command({
     const header = ['TARGET', 'ID', 'COMMAND', 'EVERY', 'LAST SUCCESS', 'NEXT RUN']
     await out.text([...table(header, jobs.map((job) => rowOf(job, now)))].join(''))
     await out.text(`\n${jobs.flatMap(({ id, job }) => job ? `${id}: ${printable(commandOf(job))}\n` : []).join('')}`)
-    for (const { id, target, lastError } of jobs) {
+    for (const { id, target, lastError, leftOut } of jobs) {
+      if (leftOut !== undefined) {
+        const lines = [
+          `${target} has left out ${plural(leftOut.length, 'file')}. For the cause, run: ${program} jobs log ${id}`,
+          ...leftOut.map(({ path, since }) => `  ${path}, since ${formatDate(since)}`)
+        ]
+        await out.text(`\n${lines.map((line) => `${printable(line)}\n`).join('')}`)
+      }
       if (lastError === undefined) continue
       await out.text(
         wrapped('', `${target} has failed: ${lastError}`, `For its output, run: ${program} jobs log ${id}`)

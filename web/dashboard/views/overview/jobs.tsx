@@ -1,6 +1,7 @@
 /** Shows the repeated syncs, publishes and backups of all servers, with their last successes. */
 import type { JSX } from 'preact'
 import { intervalText, jobState, jobTitle, overdueFirst } from '../../../../src/api/overview/jobs.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
 import { machineName } from '../../../../src/cluster/members/machine-name.ts'
 import type { JobView } from '../../../../src/features/jobs/views.ts'
 import { Badge, formatTime, Panel, type Tone } from '../../ui/index.ts'
@@ -27,6 +28,7 @@ function Job ({ job }: { readonly job: JobView }): JSX.Element {
           <time dateTime={lastSuccess}>{formatTime(Date.parse(lastSuccess))}</time>
         </p>
         {local?.error !== undefined && <p class="muted">Last error: {local.error}</p>}
+        {local?.left_out !== undefined && <p class="muted">Left out: {shortList(local.left_out)}</p>}
       </div>
       <Badge tone={tones[state]}>{state}</Badge>
     </li>
