@@ -52,6 +52,13 @@ export const codeOfStatus = (
 export const lacksMoves = (text: string): boolean =>
   /^(?:upload: must be one of folder, file, edit|move: unknown field\. Use kind, path, remove)$/.test(text)
 
+/** Returns true for the messages with which a server up to 0.7.0 refuses an edit that restores a path. */
+export const lacksRestore = (text: string): boolean => /\brestore: unknown field\./.test(text)
+
+/** Returns true for the messages with which a server up to 0.7.0 refuses a correction in the middle of an upload. */
+export const lacksCorrections = (text: string): boolean =>
+  /the file name must not be empty$|^the file is not in the binary age format/.test(text)
+
 /** Returns true for the message with which a server up to 0.6.0 refuses an encrypted upload through the REST API. */
 export const lacksEncryption = (text: string): boolean =>
   /^upload: must be one of folder, file, edit(?:, move)?$/.test(text)

@@ -39,12 +39,13 @@ export interface WalkOptions {
   /** False on Windows, whose files have no modes. @default true */
   readonly hasModes?: boolean
   readonly onUnreadable?: ((found: Found, reason: string) => void) | undefined
+  /** Receives each unreadable entry inside a directory, which then neither is skipped nor fails the walk. */
+  readonly onFailure?: ((found: Found, error: unknown) => void) | undefined
+  /** Called for an entry that was removed after its directory was listed, or a file that was modified while it was read. */
+  readonly onModified?: ((found: Found, what: 'removed' | 'changed') => void) | undefined
   /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
   readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
 }
-
-/** Called for a file that was removed or modified during the upload. */
-export type OnModified = (path: string, what: 'removed' | 'changed') => void
 
 /** Files up to this size in bytes are read in a single call. */
 const smallFile = 256 * 1024
@@ -56,6 +57,10 @@ const reasons: ReadonlyMap<string, string> = new Map([...getSystemErrorMap().val
 
 /** Describes a file system error without its call and path, as in "permission denied". */
 export const reasonOf = (error: unknown): string => reasons.get(codeOf(error) ?? '') ?? errorText(error)
+
+/** Describes why an entry cannot be read or changed. */
+export const obstacleOf = (error: unknown): string =>
+  codeOf(error) === 'EBUSY' ? 'another program is using it' : reasonOf(error)
 
 /** A local file or folder cannot be read. The cause is the error of the file system. */
 export class FileError extends UsageError {
@@ -102,11 +107,14 @@ export async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<stri
   return result
 }
 
-export const digestOfFile = async (path: string, signal?: AbortSignal): Promise<string> =>
-  await digestOf(createReadStream(onDisk(path), { signal, highWaterMark: smallFile })).catch((cause: unknown) => {
-    signal?.throwIfAborted()
-    throw fileError('read', path, cause)
-  })
+/** Returns the digest of a file, or of its first `length` bytes, which must be at least one. */
+export const digestOfFile = async (path: string, signal?: AbortSignal, length = Infinity): Promise<string> =>
+  await digestOf(createReadStream(onDisk(path), { signal, end: length - 1, highWaterMark: smallFile })).catch(
+    (cause: unknown) => {
+      signal?.throwIfAborted()
+      throw fileError('read', path, cause)
+    }
+  )
 
 /** Returns the absolute path without symbolic links. */
 export function realPathOf (path: string): string {
@@ -132,9 +140,15 @@ export interface Found {
   readonly kind: EntryKind
 }
 
-/** Handles an unreadable entry: reports it to `onUnreadable` if it may be skipped, and throws otherwise. */
-function skip (found: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
+const isMissing = (error: unknown): boolean =>
+  error instanceof FileError && ['ENOENT', 'ENOTDIR'].includes(codeOf(error.cause) ?? '')
+
+/** Handles an entry that has vanished or is unreadable: reports it if it may be skipped, and throws otherwise. */
+function skip (found: Found, cause: unknown, options: WalkOptions): void {
+  const { skipUnreadable, onUnreadable, onFailure, onModified } = options
   if (found.relative === '') throw cause
+  if (isMissing(cause)) return onModified?.(found, 'removed')
+  if (onFailure !== undefined) return onFailure(found, cause)
   if (skipUnreadable !== true) {
     const remedy = skipUnreadable === false ? '--skip-unreadable to add the rest' : '--exclude to leave it out'
     throw new UsageError(`${errorText(cause)}. Use ${remedy}`, { cause })
@@ -190,19 +204,20 @@ export async function* walk (path: string, options: WalkOptions): AsyncGenerator
 
 const isSame = (one: Stats, other: Stats): boolean => one.size === other.size && one.mtimeMs === other.mtimeMs
 
+/** Yields the bytes that the file had when it was opened, so that the read of a growing file ends. */
 async function* streamed (
   path: string,
   file: number,
   before: Stats,
-  onModified: OnModified
+  onChanged: () => void
 ): AsyncGenerator<Uint8Array> {
-  const stream = createReadStream('', { fd: file, autoClose: false, highWaterMark: smallFile })
+  const stream = createReadStream('', { fd: file, autoClose: false, end: before.size - 1, highWaterMark: smallFile })
   try {
     for await (const chunk of stream as AsyncIterable<Uint8Array>) {
       advanced()
       yield chunk
     }
-    if (!isSame(before, fstatSync(file))) onModified(path, 'changed')
+    if (!isSame(before, fstatSync(file))) onChanged()
   } catch (cause) {
     throw fileError('read', path, cause)
   } finally {
@@ -212,41 +227,28 @@ async function* streamed (
   }
 }
 
-/**
- * Returns a file's content, or undefined if it was removed after its directory was listed. Throws if a file named on
- * the command line is missing.
- */
-function contentOf (
-  path: string,
-  isNamed: boolean,
-  onModified: OnModified
-): Uint8Array | AsyncIterable<Uint8Array> | undefined {
+function contentOf (path: string, onChanged: () => void): Uint8Array | AsyncIterable<Uint8Array> {
   let file: number
   try {
     file = openSync(onDisk(path), 'r')
   } catch (cause) {
-    if (isNamed || codeOf(cause) !== 'ENOENT') throw fileError('open', path, cause)
-    onModified(path, 'removed')
-    return undefined
+    throw fileError('open', path, cause)
   }
-  const before = fstatSync(file)
   let isStreamed = false
   try {
+    const before = fstatSync(file)
     if (before.size > smallFile) {
       // A file of a cloud service that is offline can be opened, but not read. Detect that while it can be skipped.
       readSync(file, Buffer.alloc(1), 0, 1, 0)
       isStreamed = true
-      return streamed(path, file, before, onModified)
+      return streamed(path, file, before, onChanged)
     }
-    // Read one extra byte to detect that the file has grown.
-    const content = Buffer.allocUnsafe(before.size + 1)
+    // Virtual files, such as those in /proc, report the size 0 but have content.
+    if (before.size === 0) return readFileSync(file)
+    const content = Buffer.allocUnsafe(before.size)
     const length = readSync(file, content)
-    if (length === before.size) return content.subarray(0, length)
-    const rest = readFileSync(file)
-    // Do not report a file of size 0 as changed. Virtual files, such as those in /proc, report that size but have
-    // content.
-    if (before.size > 0) onModified(path, 'changed')
-    return Buffer.concat([content.subarray(0, length), rest])
+    if (length !== before.size || !isSame(before, fstatSync(file))) onChanged()
+    return content.subarray(0, length)
   } catch (cause) {
     throw fileError('read', path, cause)
   } finally {
@@ -274,36 +276,24 @@ export function attributesOf (
   }
 }
 
-/**
- * Creates the upload entry for a path. Returns undefined for a file that was removed after its directory was listed.
- */
-function entryOf (
-  { path, relative, kind }: Found,
-  root: string,
-  options: WalkOptions,
-  onModified: OnModified
-): UploadEntry | undefined {
+/** Creates the upload entry for a path. */
+function entryOf (found: Found, root: string, options: WalkOptions): UploadEntry {
+  const { path, relative, kind } = found
   if (kind === 'other') throw new UsageError(`${path.toWellFormed()} is neither a file nor a directory`)
-  const entry = {
-    path: relative === '' ? root : `${root}/${relative}`,
-    ...storesAttributes(options) && attributesOf(path, options)
-  }
+  const attributes = storesAttributes(options) ? attributesOf(path, options) : {}
+  // A file that is created again before it is opened must not be stored without its mode.
+  if (attributes === undefined) throw fileError('lstat', path, Object.assign(new Error(), { code: 'ENOENT' }))
+  const entry = { path: relative === '' ? root : `${root}/${relative}`, ...attributes }
   if (kind === 'directory') return { kind, ...entry }
   if (kind === 'symlink') return { kind, ...entry, target: linkTargetOf(path) }
-  const content = contentOf(path, relative === '', onModified)
-  return content && { kind, ...entry, content }
+  return { kind, ...entry, content: contentOf(path, () => options.onModified?.(found, 'changed')) }
 }
 
 /**
  * Yields the upload entries for the tree at `path`, with `name` as its root. Throws at the end if skipping the unreadable
  * entries has left no file. That aborts the upload, so that nothing is pinned.
  */
-export async function* entriesAt (
-  path: string,
-  name: string,
-  options: WalkOptions,
-  onModified: OnModified
-): AsyncGenerator<UploadEntry> {
+export async function* entriesAt (path: string, name: string, options: WalkOptions): AsyncGenerator<UploadEntry> {
   let firstFailure: string | undefined
   let hasFile = false
   const watched: WalkOptions = {
@@ -316,7 +306,7 @@ export async function* entriesAt (
   for await (const found of walk(path, watched)) {
     let entry: UploadEntry | undefined
     try {
-      entry = entryOf(found, name, options, onModified)
+      entry = entryOf(found, name, options)
     } catch (error) {
       skip(found, error, watched)
     }

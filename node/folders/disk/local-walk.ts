@@ -50,12 +50,15 @@ export interface ReadOptions {
    * Restricts the walk to these paths, relative to the source. The set must include their parents.
    * @default all
    */
-  readonly selection?: ReadonlySet<string> | undefined
-  /** Set this to false for a walk that uploads nothing. Such a walk does not report files that change. @default true */
-  readonly isUpload?: boolean
+  readonly selection?: Pick<ReadonlySet<string>, 'has'> | undefined
+  /** Receives the entries that change or vanish during the read. @default `requireUnmodified` reports them */
+  readonly onModified?: WalkOptions['onModified']
   /** Called for each file in a folder before it is opened. The file is left out if it returns true. */
   readonly skips?: ((file: Found) => boolean) | undefined
 }
+
+/** The options for a walk that uploads nothing, and therefore does not report the files that change. */
+export const withoutUpload: ReadOptions = { onModified: () => {} }
 
 /** What the records of folders make a walk leave out. */
 export interface SourceScope {
@@ -67,6 +70,7 @@ export interface SourceScope {
   readonly isEncrypted?: ((relative: string, isFolder: boolean) => boolean) | undefined
   /** Returns false for a path that a walk passes over without reporting it. */
   readonly includes?: ((relative: string) => boolean) | undefined
+  readonly onFailure?: WalkOptions['onFailure']
 }
 
 /** A file or folder to upload. Each method call walks the file system again. */
@@ -130,7 +134,7 @@ export class LocalWalk {
   open (
     path: string,
     given = path,
-    { exclusions, isExcludedAbove, isEncrypted, includes }: SourceScope = {}
+    { exclusions, isExcludedAbove, isEncrypted, includes, onFailure }: SourceScope = {}
   ): LocalSource {
     if (locationsOf(path).some((each) => each.split(sep).some(isRecordFolder))) {
       throw new UsageError(
@@ -139,8 +143,10 @@ export class LocalWalk {
     }
     const isExcludedHere = this.#exclusions.below(given, exclusions)
     const isExcluded = (relative: string): boolean => isExcludedHere(relative) || isExcludedAbove?.(relative) === true
-    const optionsOf = ({ selection, skips }: ReadOptions = {}): WalkOptions => ({
+    const optionsOf = ({ selection, skips, onModified }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
+      onFailure,
+      onModified,
       includes: (found) =>
         selection?.has(found.relative) !== false && includes?.(found.relative) !== false
         && this.#admits(found, isExcluded, isEncrypted)
@@ -161,11 +167,12 @@ export class LocalWalk {
         }),
       paths: () => walk(path, optionsOf()),
       totals: async (options, onEntry) => await totalsAt(path, optionsOf(options), onEntry),
-      entries: (name, options) => {
-        return entriesAt(path, name, optionsOf(options), (file, what) => {
-          if (options?.isUpload !== false) this.#modified.set(file, what)
-        })
-      }
+      entries: (name, options) =>
+        entriesAt(
+          path,
+          name,
+          optionsOf({ onModified: (found, what) => this.#modified.set(found.path, what), ...options })
+        )
     }
   }
 
@@ -217,11 +224,6 @@ export class LocalWalk {
         shortList(Array.from(this.#modified, ([file, what]) => `${file} was ${what}`))
       } while being read${remedy && `. ${remedy}`}`
     )
-  }
-
-  /** Lists the files that changed while they were uploaded, relative to their source. */
-  modifiedBelow (source: string): readonly string[] {
-    return Array.from(this.#modified.keys(), (file) => file.slice(source.length).replace(/^\//, ''))
   }
 
   /** Throws if content was skipped because it could not be read. */

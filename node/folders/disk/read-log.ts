@@ -39,6 +39,11 @@ export class ReadLog {
     return this.isStable(path) ? this.#digests.get(path) : undefined
   }
 
+  /** Returns the digest of the last complete read of a file, even if an earlier one had another. */
+  lastDigestOf (path: string): string | undefined {
+    return this.#digests.get(path)
+  }
+
   /** Records one read of a file. */
   add (path: string, digest: string): void {
     if ((this.#digests.get(path) ?? digest) !== digest) this.#unstable.add(path)

@@ -59,10 +59,7 @@ export async function publishFolder (
       ...describePlan(subjectOf(folder), plan),
       problems: [
         ...plan.withheld.map((each) => ({ path: each, reason: 'someone may have removed or replaced it in the name' })),
-        ...folder.walk.modifiedBelow(folder.content.path).map((each) => ({
-          path: each,
-          reason: 'it changed while it was read'
-        }))
+        ...Array.from(folder.content.held, ([each, reason]) => ({ path: each, reason }))
       ]
     })
     if (dryRun) {

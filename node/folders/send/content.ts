@@ -2,10 +2,20 @@
 import { join } from 'node:path'
 import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
 import type { Encryption } from '../../../src/content/encryption/cipher.ts'
+import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import type { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { chunksOf, type Found, type OnEntry, realPathOf, statOf, type Totals } from '../disk/files.ts'
+import {
+  chunksOf,
+  FileError,
+  type Found,
+  obstacleOf,
+  type OnEntry,
+  realPathOf,
+  statOf,
+  type Totals
+} from '../disk/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions, SourceScope } from '../disk/local-walk.ts'
 import { ReadLog } from '../disk/read-log.ts'
 import type { Scan } from './scan.ts'
@@ -29,23 +39,42 @@ async function* checked (content: Content, check: () => void): AsyncGenerator<Ui
   check()
 }
 
+async function* untilFailure (content: Content, onFailure: (error: unknown) => void): AsyncGenerator<Uint8Array> {
+  try {
+    yield* chunksOf(content)
+  } catch (error) {
+    onFailure(error)
+  }
+}
+
+/** What happens to an entry that is in use. Without either member, an unreadable one fails the read. */
+export interface UseRules {
+  /** In a sync, a file that has changed since this scan fails the read. */
+  readonly scan?: Scan | undefined
+  /** In a publish, an unreadable entry is held. */
+  readonly holds?: boolean | undefined
+}
+
 export class LocalContent {
   readonly kind: 'folder' | 'file'
   /** The absolute path, without symbolic links. */
   readonly path: string
   /** Has seen every entry that was read. */
   readonly log = new ReadLog()
+  /** The entries that later reads leave out, and that stay as they are in the name, with the reasons. */
+  readonly held: Map<string, string>
   /** Encrypts each file in `entries`, if it is set. */
   encryption: Encryption | undefined
   readonly #source: LocalSource
   readonly #walk: LocalWalk
-  readonly #scan: Scan | undefined
+  readonly #rules: UseRules
 
   /**
    * Opens a file or folder. If `given` is a symbolic link, such as `current` in a folder of releases, it is followed.
    * Links inside the folder are stored as links.
    */
-  constructor (given: string, walk: LocalWalk, scope: SourceScope, scan?: Scan) {
+  constructor (given: string, walk: LocalWalk, scope: SourceScope, rules: UseRules = {}) {
+    const { scan, holds } = rules
     const path = realPathOf(given)
     const stats = statOf(path)
     if (!stats.isDirectory() && !stats.isFile()) {
@@ -53,8 +82,13 @@ export class LocalContent {
     }
     this.path = path
     this.kind = stats.isDirectory() ? 'folder' : 'file'
-    this.#source = walk.open(path, given, { ...scope, includes: scan && ((relative) => scan.includes(relative)) })
-    this.#scan = scan
+    this.held = scan?.waiting ?? new Map()
+    this.#source = walk.open(path, given, {
+      ...scope,
+      includes: (relative) => !this.held.has(relative) && scan?.includes(relative) !== false,
+      onFailure: holds === true ? ({ relative }, error) => this.#hold(relative, error) : undefined
+    })
+    this.#rules = rules
     this.#walk = walk
   }
 
@@ -68,9 +102,22 @@ export class LocalContent {
     return this.#walk.metadataOf(this.pathOf(relative))
   }
 
+  /** Returns true if an entry, or a folder above it, is held. */
+  isHeld (relative: string): boolean {
+    return this.held.size > 0 && [relative, ...parentsOf(relative)].some((path) => this.held.has(path))
+  }
+
+  /** Returns `fallback` if a publish cannot read a file. The file then counts as changed, and its upload holds it. */
+  async orUnread<T> (reading: Promise<T>, fallback: T): Promise<T> {
+    return await reading.catch((error: unknown) => {
+      if (this.#rules.holds === true && error instanceof FileError) return fallback
+      throw error
+    })
+  }
+
   /** Returns false if the path is left out. It need not exist. */
   admits (relative: string, isFolder: boolean): boolean {
-    return this.#scan?.isWaiting(relative) !== true && this.#source.admits(relative, isFolder)
+    return !this.isHeld(relative) && this.#source.admits(relative, isFolder)
   }
 
   paths (): AsyncIterable<Found> {
@@ -97,17 +144,31 @@ export class LocalContent {
       // The root has an empty name, so each path below it starts with a slash, which is removed here.
       const named = { ...entry, path: entry.path.slice(1) }
       const read = this.log.observe(this.#guarded(named))
-      if (read.kind !== 'file' || this.encryption === undefined) yield read
+      if (read.kind !== 'file') yield read
+      else if (this.encryption === undefined) yield { ...read, content: this.#untilFailure(read.path, read.content) }
       else {
-        const [plaintext, stored] = [chunksOf(read.content), options.ciphertexts?.get(read.path)]
+        const [plaintext, stored] = [
+          chunksOf(this.#untilFailure(read.path, read.content)),
+          options.ciphertexts?.get(read.path)
+        ]
         yield { ...read, content: stored ? sentAgain(plaintext, stored) : this.encryption.encrypt(plaintext) }
       }
     }
   }
 
-  /** In a sync, a file that has changed since the scan fails the read. */
+  #hold (relative: string, error: unknown): void {
+    if (!(error instanceof FileError)) throw error
+    this.held.set(relative, obstacleOf(error.cause))
+  }
+
+  /** In a publish, a file whose read fails halfway ends there, and is held. */
+  #untilFailure (relative: string, content: Content): Content {
+    if (content instanceof Uint8Array || relative === '' || this.#rules.holds !== true) return content
+    return untilFailure(content, (error) => this.#hold(relative, error))
+  }
+
   #guarded (entry: UploadEntry): UploadEntry {
-    const scan = this.#scan
+    const { scan } = this.#rules
     if (scan === undefined || entry.kind === 'directory') return entry
     if (entry.kind === 'file' && !(entry.content instanceof Uint8Array)) {
       return { ...entry, content: checked(entry.content, () => scan.require(entry.path)) }

@@ -10,6 +10,7 @@ import { CID } from 'multiformats/cid'
 import type { BigIntStats } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { formatCid } from '../../../src/base/encoding/cid-text.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Linked } from '../../../src/content/adder/directory.ts'
@@ -30,11 +31,27 @@ const settleTime = 60_000
 export const stateOf = (stats: BigIntStats | undefined): string | undefined =>
   stats && `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino}`
 
-/** Returns a text that any later change of a file alters. Returns undefined if its last change is too recent for that. */
+/** The number of days in which each file without a change time is read once. */
+export const rereadDays = 30
+
+/** Returns true if a file's change time seems to be made up, as on exFAT and FAT, whose times are multiples of 10 ms. */
+export const lacksChangeTime = ({ ctimeNs, mtimeNs }: BigIntStats): boolean =>
+  ctimeNs <= mtimeNs && ctimeNs % 10_000_000n === 0n
+
+/** Returns the result of `stateOf` that a stamp starts with. */
+export const stateIn = (stamp: string): string => stamp.split('/', 1)[0] ?? ''
+
+/**
+ * Returns a text that any later change of a file alters. Returns undefined if its last change is too recent for that.
+ * Without a change time, an edit can leave the state as it was, so the text also changes every 30 days, on a day that
+ * differs between the files.
+ */
 export function stampOf (stats: BigIntStats | undefined): string | undefined {
   const settledBefore = Date.now() - settleTime
   if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
-  return stateOf(stats)
+  const state = stateOf(stats) ?? ''
+  if (!lacksChangeTime(stats)) return state
+  return `${state}/${Math.floor((Date.now() / 86_400_000 + crc32(state) % rereadDays) / rereadDays)}`
 }
 
 /** The formats differ only in their number, because only a cache of an earlier release can stand in for a base. */

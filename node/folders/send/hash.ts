@@ -9,6 +9,7 @@ import type { HashedTree } from '../../../src/features/folders/local-tree.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../src/features/publishing/import-content.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { type Found, streamedEntries, type Totals } from '../disk/files.ts'
+import { withoutUpload } from '../disk/local-walk.ts'
 import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
 import type { OpenSource } from './source.ts'
 
@@ -61,7 +62,7 @@ export async function hashContent (context: ClientContext, source: HashSource): 
   const hashFile = async (): Promise<Linked> => {
     const known = lookUp({ path: content.path, relative: '', kind: 'file' })
     if (known !== undefined) return known
-    const root = await importSingleFile(streamedEntries(content.entries({ isUpload: false })), put, attributes)
+    const root = await importSingleFile(streamedEntries(content.entries(withoutUpload)), put, attributes)
     cache.set('', root)
     return root
   }
@@ -75,7 +76,7 @@ export async function hashContent (context: ClientContext, source: HashSource): 
           await edit.addFolder(path, data)
         },
         addFile: async (path, file) => {
-          cache.set(path, file)
+          if (!content.isHeld(path)) cache.set(path, file)
           entries.set(path, file.cid)
           await edit.addFile(path, file)
         },
@@ -87,7 +88,7 @@ export async function hashContent (context: ClientContext, source: HashSource): 
           return await edit.finish(...args)
         }
       },
-      streamedEntries(content.entries({ isUpload: false, skips })),
+      streamedEntries(content.entries({ ...withoutUpload, skips })),
       put,
       attributes,
       putFolder

@@ -81,6 +81,11 @@ export async function keepUnchanged (
     const [entries, before] = [new Map(await now.entries()), await validEntriesOf(old)]
     if (before === undefined) return now
     const [earlierReads, folders] = [filesRead, [] as Array<() => Promise<void>>]
+    for (const [name, former] of content.held.size === 0 ? [] : before) {
+      if (!content.held.has(pathBelow(path, name))) continue
+      entries.set(name, former)
+      filesRead++
+    }
     await forEachConcurrently([...entries], 8, async ([name, each]) => {
       const former = before.get(name)
       if (!(each instanceof StoredNode) || !(former instanceof StoredNode) || former.cid.equals(each.cid)) return

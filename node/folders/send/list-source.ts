@@ -32,7 +32,12 @@ export async function listSource (
   const onTemporary = sync && (dryRun ? () => {} : removeAbandoned)
   const walk = new LocalWalk(flags, { ...walkPolicy(options), onTemporary }, ownExclusions)
   const applied = sync ? [defaultExclusion, ...exclusions] : exclusions
-  const source = await openSource(walk, path, { exclusions: applied, isEncrypted }, sync?.scan)
+  const source = await openSource(
+    walk,
+    path,
+    { exclusions: applied, isEncrypted },
+    sync ? { scan: sync.scan } : { holds: true }
+  )
   checkSources(context, walk, [source], { ...options, allowShrink: confirm.includes('shrink') || sync !== undefined })
   const leftOut = Array.from(walk.excluded.values(), ({ relative }) => relative)
   return { walk, source, applied, excluded: sync ? leftOut.filter((each) => !isExcludedByDefault(each)) : leftOut }

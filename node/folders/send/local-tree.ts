@@ -34,9 +34,23 @@ export function diskTree (context: ClientContext, source: TreeSource): DiskTree 
   const hash = async (): Promise<HashedContent> => await (hashed ??= hashContent(context, source))
 
   async function digestOf (path: string, sizes?: ReadonlySet<number>): Promise<string | undefined> {
-    const digest = log.digestOf(path) ?? await digestAt(content.pathOf(path), { signal, sizes })
+    const digest = log.digestOf(path)
+      ?? await content.orUnread(digestAt(content.pathOf(path), { signal, sizes }), undefined)
     if (digest !== undefined) log.add(path, digest)
     return digest
+  }
+
+  const compare: LocalTree['isSameFile'] = async (one, other) => {
+    if (typeof one !== 'string') return await isSameFile(one, other, { signal, blockGet })
+    if (source.decrypt !== undefined && !('isFolder' in other)) {
+      // The base needs the digest of a file that turns out to be stored already.
+      return await isSameFile(content.pathOf(one), other, { signal, decrypt: source.decrypt }).catch(orUndecryptable)
+        && await digestOf(one) !== undefined
+    }
+    const digest = 'isFolder' in other ? other.digest : undefined
+    return digest === undefined
+      ? await isSameFile(content.pathOf(one), other, { signal, blockGet })
+      : await digestOf(one, new Set([Number.parseInt(digest)])) === digest
   }
 
   return {
@@ -51,17 +65,6 @@ export function diskTree (context: ClientContext, source: TreeSource): DiskTree 
     spellingOf: spellingsBelow(content.path),
     statOf: (path) => diskStateOf(content.pathOf(path)),
     fingerprintsOf: (path) => fingerprintsOf(content.pathOf(path)),
-    isSameFile: async (one, other) => {
-      if (typeof one !== 'string') return await isSameFile(one, other, { signal, blockGet })
-      if (source.decrypt !== undefined && !('isFolder' in other)) {
-        // The base needs the digest of a file that turns out to be stored already.
-        return await isSameFile(content.pathOf(one), other, { signal, decrypt: source.decrypt }).catch(orUndecryptable)
-          && await digestOf(one) !== undefined
-      }
-      const digest = 'isFolder' in other ? other.digest : undefined
-      return digest === undefined
-        ? await isSameFile(content.pathOf(one), other, { signal, blockGet })
-        : await digestOf(one, new Set([Number.parseInt(digest)])) === digest
-    }
+    isSameFile: async (one, other) => await content.orUnread(compare(one, other), false)
   }
 }

@@ -19,6 +19,7 @@ import { findName, type SendOptions } from '../../client/send-version.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { RecordStore } from '../record/store.ts'
+import { rereadDays } from './file-cache.ts'
 import { type Decide, type OpenFolder, subjectOf } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
@@ -101,8 +102,16 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
   }
   // Keys that the name may refuse do not replace known ones.
   const takesKeys = state === undefined ? !record.recipients?.length : encryption?.isChange === false
+  const timeless = folder.disks.fileWithoutChangeTime
+  if (timeless !== undefined && record.knowsOfRereads !== true) {
+    note(
+      context,
+      `The disk of ${timeless} does not record when a file was changed, as exFAT and FAT do not. An edit that keeps the size and the date is therefore found only within ${rereadDays} days, in which each file is read again.`
+    )
+  }
   const saved = {
     ...record,
+    ...timeless !== undefined && { knowsOfRereads: true },
     ...takesKeys && encryption && { recipients: encryption.recipients },
     ...job && { reported: leftOut }
   }
@@ -114,20 +123,22 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
 
 /** Records a new version. Without `plan.edit`, all files were uploaded. */
 async function recordStored (context: ClientContext, folder: OpenFolder, plan: PlannedPublish, version: NameVersion) {
-  const { isReadable, store, local, cache, encryption, content: { log } } = folder
+  const { isReadable, store, local, cache, encryption, content, content: { log } } = folder
   const next = { ...plan.next, ...encryption && { recipients: encryption.recipients } }
   if (!isReadable) return await saveRecord(context, store, next, { isConfirmed: true })
   const root = rootOf(context, version, plan.state && (await local.hash()).folderBlocks)
   // The files can differ from those of the plan.
-  const sent = plan.edit === undefined ? log.entries() : plan.sent
+  const sent = (plan.edit === undefined ? log.entries() : plan.sent).filter(({ path }) => !content.isHeld(path))
+  const held = content.held.size === 0 ? [] : [...folder.record.base].filter(([path]) => content.isHeld(path))
+  const base = held.length === 0 && plan.edit ? next.base : new Map([...held, ...plan.edit ? next.base : []])
   const record = await recordVersion(
     folder.record,
-    { next: plan.edit ? next : { ...next, base: new Map() }, sent },
+    { next: { ...next, base }, sent },
     {
       version,
       root,
       previous: plan.state?.current,
-      isWhole: !plan.merges,
+      isWhole: !plan.merges && content.held.size === 0,
       readOf: (path) => ({ digest: log.digestOf(path), isStable: log.isStable(path) })
     }
   )
@@ -208,6 +219,7 @@ export async function sendFolder (
     }
     const merges = found !== undefined && record.merges === true && !changesRecipients
     const plan = await planPublish(context, folder, merges ? await withoutConflicts(context, found) : found)
+    folder.disks.requirePresent()
     await events.decide(plan.decisions, subjectOf(folder), plan)
     const result = await apply(context, folder, plan, events)
     events.onSent?.(result)

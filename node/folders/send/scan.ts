@@ -2,10 +2,9 @@
 import { hash } from 'node:crypto'
 import type { BigIntStats } from 'node:fs'
 import { join } from 'node:path'
-import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import { fileError, type Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
-import { stateOf } from './file-cache.ts'
+import { stateIn, stateOf } from './file-cache.ts'
 
 export const beingWritten = 'it is being written'
 
@@ -36,13 +35,8 @@ export class Scan {
     this.#isComplete = true
   }
 
-  /** Returns true if an entry, or a folder above it, waits for the next run. */
-  isWaiting (relative: string): boolean {
-    return this.waiting.size > 0 && [relative, ...parentsOf(relative)].some((path) => this.waiting.has(path))
-  }
-
   includes (relative: string): boolean {
-    return !this.waiting.has(relative) && (!this.#isComplete || this.#states.has(relative))
+    return !this.#isComplete || this.#states.has(relative)
   }
 
   /** Returns a hash of all states, or undefined if a change might leave them the same. */
@@ -52,7 +46,7 @@ export class Scan {
   }
 
   isUnchanged (relative: string, stats = statsOf(join(this.#root, relative))): boolean {
-    return stats !== undefined && stateOf(stats) === this.#states.get(relative)
+    return stats !== undefined && stateOf(stats) === stateIn(this.#states.get(relative) ?? '')
   }
 
   /** Throws FileError if a file has changed, so that a half-written one is never sent. */

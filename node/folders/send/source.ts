@@ -5,9 +5,9 @@ import { note } from '../../client/notes.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
-import { LocalContent } from './content.ts'
+import { LocalContent, type UseRules } from './content.ts'
+import { Disks } from './disks.ts'
 import { stampOf } from './file-cache.ts'
-import type { Scan } from './scan.ts'
 
 export interface SourceOptions {
   readonly share: boolean
@@ -26,6 +26,7 @@ export interface OpenSource {
   readonly listing: ReadonlyMap<string, boolean>
   /** The result of `stampOf` for each path, which saves the cache a second system call. */
   readonly stamps: ReadonlyMap<string, string | undefined>
+  readonly disks: Disks
 }
 
 export const walkPolicy = ({ share, hidden }: Pick<SourceOptions, 'share' | 'hidden'>): WalkPolicy => ({
@@ -34,17 +35,23 @@ export const walkPolicy = ({ share, hidden }: Pick<SourceOptions, 'share' | 'hid
 })
 
 /** Opens and lists a file or folder. */
-export async function openSource (walk: LocalWalk, path: string, scope: SourceScope, scan?: Scan): Promise<OpenSource> {
-  const [content, listing] = [new LocalContent(path, walk, scope, scan), new Map<string, boolean>()]
-  const stamps = new Map<string, string | undefined>()
+export async function openSource (
+  walk: LocalWalk,
+  path: string,
+  scope: SourceScope,
+  rules: UseRules = {}
+): Promise<OpenSource> {
+  const [content, listing] = [new LocalContent(path, walk, scope, rules), new Map<string, boolean>()]
+  const [stamps, disks] = [new Map<string, string | undefined>(), new Disks()]
   const totals = await content.totals({}, (found, stats) => {
     const stamp = stampOf(stats)
     listing.set(found.relative, found.kind === 'directory')
     stamps.set(found.relative, stamp)
-    scan?.add(found, stats, stamp)
+    disks.add(found, stats)
+    rules.scan?.add(found, stats, stamp)
   })
-  scan?.complete()
-  return { path, content, totals, listing, stamps }
+  rules.scan?.complete()
+  return { path, content, totals, listing, stamps, disks }
 }
 
 /** Warns about the files that a walk has left out. Throws if one of its sources must not be published. */

@@ -1,21 +1,25 @@
 /** Sends the version that a plan describes. */
 import { ApiError } from '../../../src/api/errors.ts'
-import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { type ErrorCode, errorCodeOf } from '../../../src/base/error-codes.ts'
+import { lacksCorrections } from '../../../src/base/foreign-errors.ts'
 import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import type { NameState, PublishResult } from '../../../src/content/versions/names.ts'
 import type { PlannedEdit } from '../../../src/features/folders/types.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { type SendOptions, sendVersion } from '../../client/send-version.ts'
 import { usesUploadToken } from '../../client/upload-token.ts'
+import { UsageError } from '../../system/usage-error.ts'
 import type { Found, Totals } from '../disk/files.ts'
 import type { EntryOptions } from './content.ts'
+import { ChangedFileError, FilesInUse, listHeld } from './files-in-use.ts'
 import type { OpenFolder } from './open-folder.ts'
 import { skipUnchanged } from './unchanged.ts'
 
 export interface UploadResult extends PublishResult {
   readonly uploaded: Totals
+  /** The files that have grown since their stored part was read. */
+  readonly grown: ReadonlySet<string>
 }
 
 /** The error codes with which the server reports an unreadable block. `undefined` covers errors of its block store. */
@@ -31,40 +35,55 @@ export function reuseProblem (error: unknown): string | undefined {
   return isUnreadable ? `the current version cannot be reused (${errorText(error)})` : undefined
 }
 
+/** Returns an error handler that explains why an earlier release has refused an upload with files in use. */
+const explainOlder = ({ content: { held } }: OpenFolder) => (cause: unknown): never => {
+  if (!(cause instanceof ApiError) || !lacksCorrections(cause.message)) throw cause
+  throw new UsageError(
+    `nothing was published, because files are in use${
+      held.size === 0 ? '' : `: ${listHeld(held)}`
+    }. The server runs pinswarm 0.7.0 or earlier, which cannot store the rest. Upgrade it, or try again`,
+    { cause }
+  )
+}
+
 /** Uploads every file. `ciphertexts` are sent in place of the files that would be encrypted again. */
 export async function uploadAll (
   context: ClientContext,
-  { name, content, totals, cache }: OpenFolder,
+  folder: OpenFolder,
   request: SendOptions,
   ciphertexts?: EntryOptions['ciphertexts']
 ): Promise<UploadResult> {
+  const [{ name, content, totals, cache }, inUse] = [folder, new FilesInUse(folder, context.signal)]
   // The cache must see each file before it is read, in order to take its new CID afterwards.
   const skips = (file: Found): boolean => {
     cache.lookUp(file)
     return false
   }
-  const openSource = () => ({ kind: content.kind, entries: content.entries({ skips, ciphertexts }) })
-  return {
-    ...await sendVersion(context, name, openSource, { ...request, size: content.storedSize(totals) }),
-    uploaded: totals
-  }
+  const placement = { uploadedAt: (path: string) => path, heldPaths: () => [...content.held.keys()] }
+  const openSource = () => ({ kind: content.kind, entries: inUse.entries({ skips, ciphertexts }, placement) })
+  const send = async () =>
+    await sendVersion(context, name, openSource, { ...request, size: content.storedSize(totals) })
+  const result = await send().catch(async (error: unknown) =>
+    error instanceof ChangedFileError ? await send() : explainOlder(folder)(error)
+  )
+  return { ...result, uploaded: totals, grown: inUse.grown }
 }
 
 /** Sends an edit. Returns undefined for a single file that an upload token must send again, because it cannot name a CID. */
 export async function uploadEdit (
   context: ClientContext,
-  { name, content, local, planOptions }: OpenFolder,
+  folder: OpenFolder,
   { state, edit: { remove, move, uploads } }: { readonly state: NameState, readonly edit: PlannedEdit },
   request: SendOptions
 ): Promise<UploadResult | undefined> {
+  const [{ name, content, local, planOptions }, inUse] = [folder, new FilesInUse(folder, context.signal)]
   const selection = new Set(uploads.keys().flatMap((path) => [path, ...parentsOf(path)]))
   const uploaded = uploads.size === 0 ? { files: 0, bytes: 0 } : await content.totals({ selection })
   const [options, { ciphertexts }] = [{ ...request, size: content.storedSize(uploaded) }, await local.hash()]
-  async function* entries (): AsyncGenerator<UploadEntry> {
-    for await (const entry of content.entries({ selection, ciphertexts })) {
-      const path = uploads.get(entry.path)
-      if (path !== undefined) yield { ...entry, path }
-    }
+  const placement = {
+    uploadedAt: (path: string) => uploads.get(path),
+    // The plan has already left alone the entries that were held before it.
+    heldPaths: () => [...uploads].flatMap(([path, storedAt]) => content.isHeld(path) ? storedAt : [])
   }
   const skipped = remove.length + move.length + uploads.size === 0
     ? await skipUnchanged(context, state, options, planOptions.sync !== undefined)
@@ -77,8 +96,8 @@ export async function uploadEdit (
     () =>
       content.kind === 'file'
         ? { kind: 'path', path: state.current.content }
-        : { kind: 'edit', remove, move, entries: entries() },
+        : { kind: 'edit', remove, move, entries: inUse.entries({ selection, ciphertexts }, placement) },
     options
-  )
-  return { ...result, uploaded }
+  ).catch(explainOlder(folder))
+  return { ...result, uploaded, grown: inUse.grown }
 }

@@ -4,17 +4,13 @@ import { sep } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
 import { codeOf } from '../../system/files.ts'
-import { FileError, onDisk, reasonOf } from '../disk/files.ts'
+import { FileError, obstacleOf, onDisk } from '../disk/files.ts'
 import { relativeInside } from '../disk/patterns.ts'
 import type { OpenFolder } from '../send/open-folder.ts'
 import { beingWritten, type Scan } from '../send/scan.ts'
 
 /** A file counts as being written until it has not changed for this long, in ms. */
 const quietTime = 2000
-
-/** Describes why an entry cannot be read or changed. */
-export const obstacleOf = (error: unknown): string =>
-  codeOf(error) === 'EBUSY' ? 'another program is using it' : reasonOf(error)
 
 /** Returns the reason why a file cannot be read, if there is one. */
 function probe (path: string): string | undefined {

@@ -15,7 +15,7 @@ import {
 } from '../../../src/features/folders/record.ts'
 import { codeOf } from '../../system/files.ts'
 import { isSystemFile } from '../disk/default-exclusions.ts'
-import { FileError, onDisk } from '../disk/files.ts'
+import { FileError, obstacleOf, onDisk } from '../disk/files.ts'
 import { flushEntries } from '../disk/flush.ts'
 import { listedNames } from '../disk/inspect.ts'
 import { dropsFinalDot, isDiskFailure, makeFolder, moveTo } from '../receive/create.ts'
@@ -23,7 +23,6 @@ import { LocalChangeError, type LocalEntry, localEntryAt, replace, requireRealFo
 import type { RecordStore } from '../record/store.ts'
 import type { Trash } from '../record/trash.ts'
 import type { Scan } from '../send/scan.ts'
-import { obstacleOf } from './busy-files.ts'
 
 export interface Components {
   readonly root: string

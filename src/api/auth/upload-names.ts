@@ -49,12 +49,14 @@ function bounded (source: NameSource): NameSource {
   if (source.kind === 'path') throw forbidden('an upload token cannot publish a CID or a path. Upload the content')
   const entries = boundedEntries(source.entries)
   if (source.kind !== 'edit') return { kind: source.kind, entries }
-  const { remove = [], move = [] } = source
-  for (const paths of [remove, move.map(({ from }) => from), move.map(({ to }) => to)]) {
+  const { remove = [], move = [], restore = [] } = source
+  for (
+    const paths of [remove, move.map(({ from }) => from), move.map(({ to }) => to), restore.map(({ path }) => path)]
+  ) {
     const check = pathLimit('an edit')
     for (const path of paths) check(path)
   }
-  return { kind: 'edit', entries, remove, move }
+  return { kind: 'edit', entries, remove, move, restore }
 }
 
 function requireDefaults (

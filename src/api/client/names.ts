@@ -4,7 +4,7 @@ import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
-import { lacksEncryption, lacksMoves } from '../../base/foreign-errors.ts'
+import { lacksEncryption, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
 import type { Names, NameSource, NameState, PublishOptions, PublishResult } from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
@@ -33,15 +33,17 @@ export interface NameCalls extends Omit<Names, 'publish'> {
 }
 
 /**
- * Returns true for an edit with moves. It is sent as its own kind of upload, so that servers up to 0.5.0 refuse it
- * instead of making only its other changes.
+ * Returns true for an edit that moves or restores paths. It is sent as its own kind of upload, so that a server without
+ * that feature refuses it instead of making only its other changes.
  */
 const hasMoves = (source: NameSource<UploadEntries>): boolean =>
-  source.kind === 'edit' && source.move !== undefined && source.move.length !== 0
+  source.kind === 'edit' && Boolean(source.move?.length || source.restore?.length)
 
-/** Returns the list of the paths that an edit moves and removes. */
+/** Returns the list of the paths that an edit moves, removes and restores. */
 const listOfPaths = (edit: Extract<NameSource<UploadEntries>, { readonly kind: 'edit' }>): string =>
-  hasMoves(edit) ? JSON.stringify({ move: edit.move, remove: edit.remove }) : edit.remove?.join('\0') ?? ''
+  hasMoves(edit)
+    ? JSON.stringify({ move: edit.move, remove: edit.remove, restore: edit.restore?.length ? edit.restore : undefined })
+    : edit.remove?.join('\0') ?? ''
 
 /**
  * Returns the parts of the multipart request body. For an edit, the first part lists the paths to move and remove. For
@@ -129,11 +131,18 @@ export function nameCalls (client: JsonClient): NameCalls {
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
         if (isEncrypted && lacksEncryption(errorText(error))) throw encryptionUnsupported(error)
-        if (lacksMoves(errorText(error))) {
-          throw new ApiError(501, 'the server runs pinswarm 0.5.0 or earlier, which cannot move paths. Upgrade it', {
-            cause: error,
-            errorCode: 'unknown_method'
-          })
+        if (lacksMoves(errorText(error)) || lacksRestore(errorText(error))) {
+          const [release, verb] = source.kind === 'edit' && source.restore?.length
+            ? ['0.7.0', 'restore']
+            : ['0.5.0', 'move']
+          throw new ApiError(
+            501,
+            `the server runs pinswarm ${release} or earlier, which cannot ${verb} paths. Upgrade it`,
+            {
+              cause: error,
+              errorCode: 'unknown_method'
+            }
+          )
         }
         await upload?.explainFailure(error)
         const probe = hasStatus(error, 0) ? probeOf(source) : undefined

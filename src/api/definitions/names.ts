@@ -103,7 +103,7 @@ export const namesApi = define({
     returns: 'the version',
     bodyType: 'multipart/form-data',
     body:
-      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL. `move` is an edit whose first file has no name, and holds JSON such as `{"move": [{"from": "a", "to": "b/a"}], "remove": ["c"]}`',
+      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL. `move` is an edit whose first file has no name, and holds JSON such as `{"move": [{"from": "a", "to": "b/a"}], "remove": ["c"], "restore": [{"path": "d", "version": "CID"}]}`. A later file without a name takes back entries, with JSON such as `{"remove": ["a"], "keep": ["b"]}`: `a` can then be sent again, and `b` stays as the current version has it',
     failures: {
       400: 'invalid name, setting or body',
       409: 'the version was refused. With the code `heads_changed`, the field `heads` lists the actual heads',

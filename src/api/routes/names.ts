@@ -8,7 +8,7 @@ import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
-import { editFields } from '../../content/versions/edit-json.ts'
+import { editFields, maxListBytes } from '../../content/versions/edit-json.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import {
   HeadsChangedError,
@@ -32,7 +32,6 @@ import { handle } from './handle.ts'
 import { nameCheckRoute } from './name-check.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-const maxListBytes = 16 * 2 ** 20
 /** How long to wait for a block while no bytes of it arrive, in ms. */
 const blockTimeout = 20_000
 const editJson = struct(editFields)
@@ -46,7 +45,7 @@ export function clusterNames ({ cluster }: RouteContext): Names {
 
 /**
  * Parses an upload that edits the content of a name. If the first entry is a file with an empty path, it lists the
- * paths to remove, separated by NUL. With `hasMoves`, that file is required, and lists the moves and removals as JSON.
+ * paths to remove, separated by NUL. With `hasMoves`, that file is required, and has the fields of the edit as JSON.
  * All other entries are content to add.
  */
 async function editOf (upload: AsyncIterable<AddEntry>, hasMoves: boolean): Promise<NameSource> {

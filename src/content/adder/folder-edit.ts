@@ -2,27 +2,23 @@
 import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { directoryLinks } from '../ipfs/dag/content-reader.ts'
 import { pathBelow } from '../ipfs/dag/path-below.ts'
-import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 import type { EntryAttributes } from './adder.ts'
 import { encodeAttributes, nsPerSecond } from './attributes.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
-import type { StoredFile } from './reused-file.ts'
+import type { StoredEntry } from './reused-file.ts'
 import { type Folder, invalidPath, putFolder, segmentsOf } from './tree.ts'
 
 export const editRefused = (reason: string): Error => new CodedError(reason, { errorCode: 'edit_refused' })
 
 const quoted = (segments: readonly string[]): string => JSON.stringify(segments.join('/').toWellFormed())
 
-/** The stored folder from which an edit starts. */
-export interface BaseFolder extends Linked, AbortOptions {
-  readonly blockGet: BlockGet
-}
+/** Returns false for a file that an edit has added. Its blocks may not be readable yet. */
+const isStored = (entry: Linked): entry is StoredEntry => 'blockGet' in entry
 
 /** Returns the mode and the exact modification time of a UnixFS node. The time in `FileMetadata` is rounded. */
 export function attributesIn (cid: CID, block: Uint8Array): EntryAttributes {
@@ -37,16 +33,12 @@ export class FolderEdit {
    * edited folder like any subfolder.
    */
   readonly #top: Folder
-  readonly #base: BaseFolder | undefined
-  /** The files that this edit has added. Their blocks may not be readable yet. */
-  readonly #added = new Set<Linked>()
   /** The entries of the base folder that this edit has removed, by their path. */
   readonly #removed = new Map<string, Linked>()
 
   /** Starts an edit of `base`, or of an empty folder if `base` is omitted. */
-  constructor (base?: BaseFolder) {
-    this.#top = new Map([['', base === undefined ? new Map() : { cid: base.cid, size: base.size }]])
-    this.#base = base
+  constructor (base?: StoredEntry) {
+    this.#top = new Map<string, Linked | Folder>([['', base ?? new Map()]])
   }
 
   /** Removes a file or a folder. Throws if it does not exist. */
@@ -54,7 +46,7 @@ export class FolderEdit {
     const segments = segmentsOf(path)
     const parent = await this.#open(segments.slice(0, -1))
     const entry = parent.get(segments.at(-1) ?? '')
-    if (entry !== undefined && !(entry instanceof Map)) this.#removed.set(segments.join('/'), entry)
+    if (entry !== undefined && !(entry instanceof Map) && isStored(entry)) this.#removed.set(segments.join('/'), entry)
     if (!parent.delete(segments.at(-1) ?? '')) throw editRefused(`cannot remove ${quoted(segments)}: it does not exist`)
   }
 
@@ -93,22 +85,34 @@ export class FolderEdit {
     if (found instanceof Map || (found !== undefined && await this.#read(found) !== undefined)) {
       throw editRefused(`${quoted(segments)} is a folder. Remove it first`)
     }
-    if (found !== undefined && this.#added.has(found) && !found.cid.equals(file.cid)) {
+    if (found !== undefined && !isStored(found) && !found.cid.equals(file.cid)) {
       throw invalidPath(`two different files are named ${quoted(segments)}`)
     }
-    parent.set(name, file)
-    this.#added.add(file)
+    parent.set(name, { cid: file.cid, size: file.size })
+  }
+
+  /** Puts a stored file or folder in the place of whatever is at a path. Without one, the path is left empty. */
+  async set (path: string, entry: StoredEntry | undefined): Promise<void> {
+    const segments = segmentsOf(path)
+    const [parent, name = ''] = [await this.#open(segments.slice(0, -1)), segments.at(-1)]
+    if (entry === undefined) parent.delete(name)
+    else parent.set(name, entry)
+  }
+
+  /** Describes the entry at a path whose parent exists. A folder that is built again has no CID yet. */
+  async entryAt (path: string): Promise<{ readonly cid: CID | undefined, readonly isFolder: boolean } | undefined> {
+    const segments = segmentsOf(path)
+    const entry = (await this.#open(segments.slice(0, -1))).get(segments.at(-1) ?? '')
+    if (entry instanceof Map) return { cid: undefined, isFolder: true }
+    return entry && { cid: entry.cid, isFolder: await this.#read(entry) !== undefined }
   }
 
   /** Returns the stored entry that a new file at this path would replace, even if the edit has removed it first. */
-  async predecessorOf (path: string): Promise<StoredFile | undefined> {
-    if (this.#base === undefined) return undefined
+  async predecessorOf (path: string): Promise<StoredEntry | undefined> {
     const segments = segmentsOf(path)
     const parent = await this.#open(segments.slice(0, -1))
     const entry = parent.get(segments.at(-1) ?? '') ?? this.#removed.get(segments.join('/'))
-    return entry === undefined || entry instanceof Map || this.#added.has(entry)
-      ? undefined
-      : { ...this.#base, ...entry }
+    return entry === undefined || entry instanceof Map || !isStored(entry) ? undefined : entry
   }
 
   /** Stores the directories that were opened, and returns the resulting folder. */
@@ -119,16 +123,16 @@ export class FolderEdit {
   }
 
   /**
-   * Yields the new path of everything but the added files. An entry of the base folder that keeps its CID is yielded
-   * with its path. A folder that is built again has no CID yet, and is followed by its entries.
+   * Yields the new path of everything but the added files. A stored entry that keeps its CID is yielded with its
+   * path. A folder that is built again has no CID yet, and is followed by its entries.
    */
-  *paths (folder = this.#top, parent = ''): Generator<readonly [path: string, stored?: Linked]> {
+  *paths (folder = this.#top, parent = ''): Generator<readonly [path: string, stored?: StoredEntry]> {
     for (const [name, entry] of folder) {
       const path = pathBelow(parent, name)
       if (entry instanceof Map) {
         yield [path]
         yield* this.paths(entry, path)
-      } else if (!this.#added.has(entry)) yield [path, entry]
+      } else if (isStored(entry)) yield [path, entry]
     }
   }
 
@@ -159,8 +163,8 @@ export class FolderEdit {
 
   /** Returns the entries of a stored folder, or undefined for anything else. */
   async #read (node: Linked): Promise<Folder | undefined> {
-    if (this.#base === undefined || this.#added.has(node) || node.cid.code !== dagPb.code) return undefined
-    const { blockGet, signal } = this.#base
+    if (!isStored(node) || node.cid.code !== dagPb.code) return undefined
+    const { blockGet, signal } = node
     const block = await blockGet(node.cid, { signal })
     const directory = unixFsNode(node.cid, block)
     if (directory.kind !== 'directory' && directory.kind !== 'shard') return undefined
@@ -174,7 +178,8 @@ export class FolderEdit {
       // A malformed sharded directory can link to the same shard many times. This check also stops the walk of such a
       // directory, because its names repeat.
       if (folder.has(name)) throw editRefused(`the folder has two entries named ${quoted([name])}`)
-      folder.set(name, { cid, size: Number(size) })
+      const entry: StoredEntry = { cid, size: Number(size), blockGet, signal }
+      folder.set(name, entry)
     }
     return folder
   }

@@ -16,7 +16,8 @@ import { type FileImport, parentOf } from './file-import.ts'
 
 type Chunks = AsyncIterable<Uint8Array>
 
-export interface StoredFile extends Linked, AbortOptions {
+/** A file or folder whose blocks can be read. */
+export interface StoredEntry extends Linked, AbortOptions {
   readonly blockGet: BlockGet
 }
 
@@ -31,7 +32,7 @@ interface ReusableFile {
 const maxDepth = 16
 
 /** Returns true if a file of `length` bytes starts with a leaf that an import would create too. */
-async function hasDefaultLeaves ({ cid, blockGet, signal }: StoredFile, length: bigint): Promise<boolean> {
+async function hasDefaultLeaves ({ cid, blockGet, signal }: StoredEntry, length: bigint): Promise<boolean> {
   let part: { readonly cid: CID, readonly size: bigint } | undefined = { cid, size: length }
   for (let depth = 0; part?.cid.code === dagPb.code; depth++) {
     if (depth === maxDepth) return false
@@ -42,7 +43,7 @@ async function hasDefaultLeaves ({ cid, blockGet, signal }: StoredFile, length: 
 }
 
 /** Returns undefined if an ordinary import shares the blocks of the stored file anyway, or if none can be shared. */
-async function openReusable (stored: StoredFile): Promise<ReusableFile | undefined> {
+async function openReusable (stored: StoredEntry): Promise<ReusableFile | undefined> {
   const { cid, blockGet, signal } = stored
   if (cid.code !== dagPb.code) return undefined
   const block = await blockGet(cid, { signal })
@@ -65,7 +66,7 @@ async function openReusable (stored: StoredFile): Promise<ReusableFile | undefin
  * Reads `content` for as long as it matches the stored file. Returns undefined if both are equal. Otherwise returns all
  * of the content, with the part that was already read taken from the stored file.
  */
-async function unlessEqual (content: Chunks, stored: StoredFile, length: bigint): Promise<Chunks | undefined> {
+async function unlessEqual (content: Chunks, stored: StoredEntry, length: bigint): Promise<Chunks | undefined> {
   const { cid, blockGet, signal } = stored
   const read = (end: bigint) => fileContent({ cid, size: length }, { start: 0n, end }, blockGet, { signal })
   const [uploaded, expected] = [content[Symbol.asyncIterator](), read(length)]
@@ -107,7 +108,7 @@ async function unlessEqual (content: Chunks, stored: StoredFile, length: bigint)
 export async function reuseFile (
   content: Chunks,
   attributes: Uint8Array,
-  stored: StoredFile,
+  stored: StoredEntry,
   { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>
 ): Promise<Linked | Chunks> {
   const reusable = await openReusable(stored).catch(() => undefined)

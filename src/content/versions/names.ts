@@ -110,14 +110,22 @@ export interface PathMove {
   readonly to: string
 }
 
+/** Puts a file or a folder back as an earlier version has it. In a folder, the entries that were added since then stay. */
+export interface PathRestore {
+  readonly path: string
+  /** The CID of a version of the same name, with the same recipients if it is encrypted. */
+  readonly version: string
+}
+
 /**
  * The content of a new version.
  *
  * - `folder`: the entries of a folder, with paths that are relative to it.
  * - `file`: exactly one entry, whose path is ignored.
  * - `edit`: changes to the folder of the current version. The paths in `remove` are deleted first, then the moves
- *   are made in their order, and then the entries are added. An added file overwrites an existing file at the same
- *   path, but a move never does. Missing parent folders are created. Servers up to 0.5.0 refuse a move.
+ *   are made in their order, then the paths in `restore` are put back, and then the entries are added. An added or
+ *   restored file overwrites an existing file at the same path, but a move never does. Missing parent folders are
+ *   created. Servers up to 0.5.0 refuse `move`, and servers up to 0.7.0 refuse `restore`.
  * - `path`: a CID or an `/ipfs/` path in the cluster, or an `/ipns/` path, which requires `maxSize`.
  */
 export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
@@ -126,7 +134,8 @@ export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
     readonly kind: 'edit',
     readonly entries: Entries,
     readonly remove?: readonly string[] | undefined,
-    readonly move?: readonly PathMove[] | undefined
+    readonly move?: readonly PathMove[] | undefined,
+    readonly restore?: readonly PathRestore[] | undefined
   }
   | { readonly kind: 'path', readonly path: string }
 

@@ -42,6 +42,7 @@ const header = json.struct({
   reported: json.listOf(path),
   excluded: json.mapOf(path),
   isIncomplete: json.optional(json.boolean),
+  knowsOfRereads: json.optional(json.boolean),
   sending: json.optional(json.struct({
     request: json.text,
     entries: json.listOf(json.struct({ path, storedAt: path, isFolder: json.boolean, localCid: json.optional(word) }))

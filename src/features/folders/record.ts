@@ -88,6 +88,8 @@ export interface FolderSettings {
   readonly plaintext: readonly string[]
   /** The encrypted subfolders that were left out, and have been reported. */
   readonly reported: readonly string[]
+  /** True once the user has been told that a disk of the folder has no change times. */
+  readonly knowsOfRereads?: boolean | undefined
   /** The paths of the entries that the exclusions last left out, by the fingerprints that a rename does not change. */
   readonly excluded: Readonly<Record<string, string>>
   /** True from when the record was found damaged, and may have lost settings, until the next publish. */

@@ -32,6 +32,7 @@ import { shareKey } from '../../model/pin/sharing.ts'
 import { writerKey } from '../../model/pin/versions.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isHeld } from './current-holders.ts'
+import { EarlierContent } from './earlier-content.ts'
 import type { EncryptedContentCheck } from './encrypted-content.ts'
 import { importFolder, importSingleFile } from './import-content.ts'
 import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
@@ -107,34 +108,52 @@ export class Publication {
 
   /** Sends the content to the holders of the new version. */
   async store (source: NameSource): Promise<Linked> {
-    const { signal, encryption } = this.#request
+    const { name, share, signal, encryption } = this.#request
     if (source.kind === 'path') return await this.#storePath(source.path)
     const given = abortableEntries(source.entries, signal)
-    const entries = encryption.recipientsHash === undefined ? given : encryption.entries(given)
-    if (source.kind === 'file') return await importSingleFile(entries, this.#put, this.#request)
+    const checked = (entries: typeof given) =>
+      encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
+    if (source.kind === 'file') return await importSingleFile(checked(given), this.#put, this.#request)
     const folder = source.kind === 'edit' ? await this.#openBase(source) : new FolderEdit()
+    const earlier = new EarlierContent({
+      name,
+      state: this.#base?.state,
+      folder,
+      isShared: share === true,
+      recipientsHash: encryption.recipientsHash,
+      put: this.#put,
+      signal,
+      readerOf: (version) => blockReader(this.#components, version),
+      relyOnCurrent: async () => void await this.#relyOnBase()
+    })
+    for (const each of source.kind === 'edit' ? source.restore ?? [] : []) await earlier.restore(each)
+    const entries = checked(earlier.corrected(given))
     const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put, this.#request)
-    if (this.#base !== undefined && source.kind === 'edit') {
-      const blockGet = blockReader(this.#components, this.#base.pin.cid)
-      // Moved entries are checked at their new paths, where other rules may apply.
-      for (const [path, stored] of folder.paths()) {
-        if (stored === undefined) this.#check?.path(path)
-        else await this.#check?.stored(path, stored.cid, blockGet, { signal })
-      }
+    // Moved entries are checked at their new paths, where other rules may apply.
+    for (const [path, stored] of this.#reliesOnBase ? folder.paths() : []) {
+      if (stored === undefined) this.#check?.path(path)
+      else await this.#check?.stored(path, stored.cid, stored.blockGet, { signal })
     }
     return content
   }
 
-  async #openBase ({ remove = [], move = [] }: Extract<NameSource, { readonly kind: 'edit' }>): Promise<FolderEdit> {
-    const [base, { name, signal }] = [this.#base, this.#request]
+  /** Throws unless the new version can keep paths of the current one. */
+  async #relyOnBase (): Promise<Base> {
+    const [base, { name, share, signal }] = [this.#base, this.#request]
     if (base === undefined) throw editRefused(`${JSON.stringify(name)} does not exist, so it cannot be edited`)
+    if (this.#reliesOnBase) return base
+    // A version that this server lacks may have removed those paths.
+    const objection = share === true ? await this.#components.freshness.objection('revise', { signal }) : undefined
+    if (objection !== undefined) throw editRefused(`a path of a shared name cannot be changed, because ${objection}`)
     this.#reliesOnBase = await isHeld(this.#components, base.pin, { signal })
-    if (!this.#reliesOnBase) {
-      throw editRefused('no online machine has all of the current version, so it cannot be edited')
-    }
-    const { content, size } = base.state.current
-    const blockGet = blockReader(this.#components, base.pin.cid)
-    const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal })
+    if (this.#reliesOnBase) return base
+    throw editRefused('no online machine has all of the current version, so it cannot be edited')
+  }
+
+  async #openBase ({ remove = [], move = [] }: Extract<NameSource, { readonly kind: 'edit' }>): Promise<FolderEdit> {
+    const { state: { current: { content, size } }, pin } = await this.#relyOnBase()
+    const blockGet = blockReader(this.#components, pin.cid)
+    const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal: this.#request.signal })
     for (const path of remove) await folder.remove(path)
     for (const { from, to } of move) await folder.move(from, to)
     return folder

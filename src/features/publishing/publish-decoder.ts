@@ -86,12 +86,14 @@ export async function readPublish (
   const { json, data: [flags = 0] } = await next()
   // Refuse unknown options. A newer client may send a precondition that this release does not know, and ignoring it
   // could replace the wrong version.
-  const { source: { kind, path = '', remove, move }, name, options } = requestJson
+  const { source: { kind, path = '', ...edit }, name, options } = requestJson
     .decode(parseJson(json), 'request', true)
   const request = { name, options: { ...options, ...(flags & fewerCopiesFlag) !== 0 && { allowFewerCopies: true } } }
-  if (move !== undefined && kind !== 'edit') throw new DecodeError('only an edit can move paths')
+  if ((edit.move ?? edit.restore) !== undefined && kind !== 'edit') {
+    throw new DecodeError('only an edit can move or restore paths')
+  }
   const entries = entriesOf(next)
-  if (kind !== 'path') return { ...request, source: { kind, entries, remove, move } }
+  if (kind !== 'path') return { ...request, source: { kind, entries, ...edit } }
   if ((await entries.next()).done !== true) throw new DecodeError('a request to publish a path must have no entries')
   return { ...request, source: { kind, path } }
 }

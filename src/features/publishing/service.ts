@@ -10,7 +10,6 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { catchUp, requireWriter } from '../../cluster/pins/bulk.ts'
 import { targetsOfVersion } from '../../cluster/withdrawals/withdrawals.ts'
-import { editRefused } from '../../content/adder/folder-edit.ts'
 import type { VersionMark } from '../../content/versions/ancestry.ts'
 import { stateOf } from '../../content/versions/history.ts'
 import type {
@@ -133,11 +132,6 @@ export function nameService (
       if (isUnattended) await requireUnattended({ share: options.share, signal })
       const isExplicit = options.share === true && !isUnattended
       const share = isExplicit ? await withdrawals.share(versionPrefix + name, { signal }) : undefined
-      // An edit keeps the other paths of the current version, which a missing version may have removed.
-      const objection = source.kind === 'edit' && options.share === true
-        ? await freshness.objection('revise', { signal })
-        : undefined
-      if (objection !== undefined) throw editRefused(`a path of a shared name cannot be changed, because ${objection}`)
       const state = view(await reader.get(name, { signal }))
       const earlier = earlierResult(state, request)
       if (earlier !== undefined) return earlier

@@ -193,7 +193,7 @@ class WithdrawalRun {
     if (error === undefined || /never (?:shares|creates)|not part of|not enough|could not|no online/.test(error)) return
     // A holder from which the machine has never had a ping is of an unknown release.
     const mayKnowOlder = this.#older !== undefined
-      || member.peer.members().some(({ lastSeen }) => lastSeen === undefined)
+      || member.peer.members?.().some(({ lastSeen }) => lastSeen === undefined) === true
     if (!mayKnowOlder) this.cluster.fail(`a rewrite was refused: ${error}`)
   }
 

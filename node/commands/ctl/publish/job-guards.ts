@@ -7,7 +7,7 @@ import { maxVersions, settingsOf } from '../../../../src/content/versions/histor
 import type { NameState } from '../../../../src/content/versions/names.ts'
 import { keepForOf } from '../../../client/job-run.ts'
 import { isShortUpload } from '../../../client/send-version.ts'
-import type { LocalWalk } from '../../../folders/disk/local-walk.ts'
+import { leftOutMessage } from '../../../features/jobs/job.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import type { VersionFlags } from './flags.ts'
@@ -55,26 +55,21 @@ export function explainRetention (
   }
 }
 
-/**
- * Awaits a publish, and tells the job's server if its version is stored, even with too few copies. A version with files
- * that changed while `walk` read them does not count, because it may be inconsistent.
- */
+/** Awaits a publish, and tells the job's server if its version is stored, even with too few copies or without some files. */
 export async function reportingStored<T> (
   context: Context,
   subject: () => {
     readonly name: string,
     readonly before: NameState | undefined,
-    readonly walk?: LocalWalk | undefined
+    readonly leftOut?: Iterable<string> | undefined
   },
   publishing: Promise<T>
 ): Promise<T> {
   function report (): void {
-    const { name, before, walk } = subject()
+    const { name, before, leftOut = [] } = subject()
     explainRetention(context, name, before)
-    try {
-      walk?.requireUnmodified('the version')
-      context.job?.report('stored')
-    } catch { /* The command reports these files when it ends. */ }
+    context.job?.report(leftOutMessage(leftOut))
+    context.job?.report('stored')
   }
   const result = await publishing.catch((error: unknown) => {
     if (isShortUpload(error)) report()

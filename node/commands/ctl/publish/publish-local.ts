@@ -1,5 +1,6 @@
 /** `pinswarm publish` of a file or folder on this computer. */
 import { plural } from '../../../../src/base/encoding/counts.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
 import { type Change, changePath } from '../../../../src/content/versions/changes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
@@ -7,6 +8,7 @@ import { note } from '../../../client/notes.ts'
 import { rootOf } from '../../../client/versions.ts'
 import { publishFolder } from '../../../folders/library/publish.ts'
 import { attributeWarnings } from '../../../folders/send/attributes.ts'
+import { listHeld } from '../../../folders/send/files-in-use.ts'
 import { keepUnchanged } from '../../../folders/send/kept-entries.ts'
 import { type OpenFolder } from '../../../folders/send/open-folder.ts'
 import { type PlannedPublish } from '../../../folders/send/publish-folder.ts'
@@ -80,14 +82,35 @@ async function introduce (context: PublishContext, folder: OpenFolder): Promise<
   }
 }
 
+type Result = Outcome & { readonly grown?: ReadonlySet<string> }
+
+/** Throws if the version lacks the present content of some files. With `--wait`, that includes a file that has grown. */
+function requireComplete ({ flags }: PublishContext, { content }: OpenFolder, grown: ReadonlySet<string>): void {
+  if (content.held.size > 0) {
+    throw new Error(
+      `${
+        plural(content.held.size, 'entry was', 'entries were')
+      } left out, and the version has the earlier content, if there was any: ${
+        listHeld(content.held)
+      }. Remove the cause and publish again, or use --exclude`
+    )
+  }
+  if (!flags.wait || grown.size === 0) return
+  throw new Error(
+    `the version lacks what was appended during the upload to ${
+      shortList(Array.from(grown, (path) => content.pathOf(path)))
+    }. Keep the original, or publish it again`
+  )
+}
+
 /** `applied` is the plan that has led to the version. */
 async function report (
   context: PublishContext,
   folder: OpenFolder,
   applied: PlannedPublish | undefined,
-  result: Outcome
+  { grown = new Set(), ...result }: Result
 ): Promise<void> {
-  const { name, walk, isReadable, attributes } = folder
+  const { name, isReadable, attributes } = folder
   const [state, isFull] = [isReadable && applied ? applied.state : folder.state, applied?.edit === undefined]
   // The files of a full upload can differ from those of the plan.
   const changes = !isReadable
@@ -107,7 +130,7 @@ async function report (
     { ...result, changes, effects: { changes: shown, newlyPublic: applied?.newlyPublic } },
     state
   )
-  walk.requireUnmodified('the version', 'Publish it again')
+  requireComplete(context, folder, grown)
 }
 
 export async function publishLocal (context: PublishContext, name: string, path: string): Promise<void> {
@@ -115,7 +138,7 @@ export async function publishLocal (context: PublishContext, name: string, path:
   if (flags.maxSize !== undefined) {
     throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
   }
-  const seen: { folder?: OpenFolder, applied?: PlannedPublish, result?: Outcome } = {}
+  const seen: { folder?: OpenFolder, applied?: PlannedPublish, result?: Result } = {}
   const publishing = publishFolder(client, path, {
     ...flags,
     ...decisionOptions(context, source),
@@ -139,9 +162,19 @@ export async function publishLocal (context: PublishContext, name: string, path:
   if (flags.dryRun) {
     const plan = await publishing
     if (plan.decisions.length > 0) throw undecided(context, source, plan)
+    if (seen.folder?.content.held.size) {
+      note(
+        context,
+        `These entries cannot be read, and would stay as they are in the name: ${listHeld(seen.folder.content.held)}`
+      )
+    }
     return note(context, 'This was a dry run, so nothing was published.')
   }
-  await reportingStored(context, () => ({ name, before: seen.folder?.state, walk: seen.folder?.walk }), publishing)
+  await reportingStored(
+    context,
+    () => ({ name, before: seen.folder?.state, leftOut: seen.folder?.content.held.keys() }),
+    publishing
+  )
     .catch(async (error: unknown) => seen.result = await orShortVersion(context, name)(error))
   if (seen.folder && seen.result) await report(context, seen.folder, seen.applied, seen.result)
 }

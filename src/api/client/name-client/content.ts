@@ -1,7 +1,7 @@
 /** The forms in which an application can pass the content of a version. */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
-import type { NameSource, PathMove } from '../../../content/versions/names.ts'
+import type { NameSource, PathMove, PathRestore } from '../../../content/versions/names.ts'
 import { type AddInput, entriesOf, singleRootOf } from '../add-input.ts'
 import type { UploadEntries } from '../requests/upload.ts'
 import { withStreams } from '../streams/upload-streams.ts'
@@ -20,6 +20,7 @@ export type NameContent =
   | NameSource<AddInput>
   | { readonly kind: 'edit', readonly remove: readonly string[] }
   | { readonly kind: 'edit', readonly move: readonly PathMove[], readonly remove?: readonly string[] | undefined }
+  | { readonly kind: 'edit', readonly restore: readonly PathRestore[] }
 
 /** Calls `publish` with the source that the content describes, and releases the content's streams afterwards. */
 export async function withSource<T> (

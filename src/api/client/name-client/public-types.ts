@@ -11,6 +11,7 @@ export type {
   NameSummary,
   NameVersion,
   PathMove,
+  PathRestore,
   PublishOptions,
   PublishRestrictions,
   PublishResult,

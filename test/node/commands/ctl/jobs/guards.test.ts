@@ -177,14 +177,14 @@ describe('the reports of publish', () => {
     expect(isStored).toBe(true)
   })
 
-  it('do not count a version with a file that changed while it was read', async () => {
+  it('count a version with a file that has grown while it was read', async () => {
     const { job, args, write, folder } = await jobs()
     await write({ large: new Uint8Array(1_000_000) })
     let left = 20
     function onStep (): void {
       if (left-- > 0) appendFileSync(join(folder, 'large'), 'x')
     }
-    expect(await job(true, args, { onStep })).toMatchObject(refused('may be inconsistent'))
+    expect(await job(true, args, { onStep })).toMatchObject({ code: 0, isStored: true })
   })
 
   it('announce progress within a large file', async () => {

@@ -105,7 +105,7 @@ it('skips a large file that can be opened but not read, and exits with 1 only un
 it.each([1, Infinity])('closes a large file exactly once if the upload reads %d chunks of it', async (wanted) => {
   const file = join(await temporaryFolder(), 'large')
   fs.writeFileSync(file, Buffer.alloc(2 ** 20))
-  const [entry] = await toArray(entriesAt(file, 'large', { includes: () => true }, () => {}))
+  const [entry] = await toArray(entriesAt(file, 'large', { includes: () => true }))
   const closes = [vi.spyOn(fs, 'close'), vi.spyOn(fs, 'closeSync')] as const
   syncBuiltinESMExports()
   let count = 0

@@ -105,20 +105,21 @@ test.runIf(process.platform === 'linux')(
 
 describe('files that change during an upload', () => {
   test('are reported as removed or changed', async () => {
-    await files({ 'd/1': 'one', 'd/2': 'two', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
+    await files({ 'd/1': 'one', 'd/2': 'two', 'd/3/a': 'three', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
     const reports: string[] = []
     const names: string[] = []
-    for await (const entry of entriesAt(join(folder, 'd'), 'd', { includes: () => true }, (path, what) => {
-      reports.push(`${path.slice(folder.length + 1)} ${what}`)
+    for await (const entry of entriesAt(join(folder, 'd'), 'd', {
+      includes: () => true,
+      onModified: ({ relative }, what) => reports.push(`${relative} ${what}`)
     })) {
       names.push(entry.path)
-      if (entry.path === 'd/1') rmSync(join(folder, 'd/2'))
+      for (const path of entry.path === 'd/1' ? ['d/2', 'd/3'] : []) rmSync(join(folder, path), { recursive: true })
       if (entry.path !== 'd/large' || entry.kind !== 'file') continue
       appendFileSync(join(folder, 'd/large'), 'more')
       for await (const _ of entry.content as AsyncIterable<Uint8Array>);
     }
     expect(names).toEqual(['d', 'd/1', 'd/large', 'd/z'])
-    expect(reports).toEqual(['d/2 removed', 'd/large changed'])
+    expect(reports).toEqual(['2 removed', '3 removed', 'large changed'])
   })
 
   test('are reported after the other files have been added', async () => {
