@@ -1,34 +1,44 @@
-/** Selects a version by the ID in an argument, and reads the content of versions. */
+/** Selects a version by the ID or time in an argument, and reads the content of versions. */
 import { CID } from 'multiformats/cid'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
 import { type Change, changesBetween } from '../../src/content/versions/changes.ts'
 import { contentOf, type StoredNode } from '../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../src/content/versions/names.ts'
-import { tagLength } from '../../src/content/versions/version-ids.ts'
+import { hasId } from '../../src/content/versions/version-ids.ts'
+import { isTime } from '../../src/content/versions/version-times.ts'
 import { hasPbLinks, inlineBlock } from '../../src/model/blocks/block.ts'
 import { quoted } from '../system/shell.ts'
 import { UsageError } from '../system/usage-error.ts'
 import type { ClientContext } from './context.ts'
 import { blocksBelow } from './stored-blocks.ts'
 import { usesUploadToken } from './upload-token.ts'
+import { type SelectionContext, selectVersionAt, versionForms } from './version-at.ts'
 import { blocksByName } from './version-blocks.ts'
 
-/** Returns the version with this ID or CID. Throws unless there is exactly one, and adds `advice` if there is none. */
+/**
+ * Returns the version with this ID or CID, or the newest one up to this time. Throws unless there is exactly one.
+ * A caller that removes the version must pass `removalAdvice`, which is added to the error, and implies `needsId`.
+ */
 export function selectVersion (
-  { program, backup }: ClientContext,
-  { name, versions }: NameState,
-  id = '',
-  advice?: string
+  context: SelectionContext,
+  state: NameState,
+  text = '',
+  removalAdvice?: string
 ): NameVersion {
-  const [found, other] = id.length < tagLength ? [] : versions.filter(({ cid }) => cid.endsWith(id))
+  const [{ program, backup }, { name, versions }] = [context, state]
+  const [found, other] = versions.filter(({ cid }) => hasId(cid, text))
   if (found !== undefined && other === undefined) return found
+  if (found === undefined && isTime(text)) {
+    const selecting = removalAdvice === undefined ? context : { ...context, needsId: true }
+    return selectVersionAt(selecting, state, text, removalAdvice)
+  }
   const problem = found === undefined ? 'no version' : 'several versions with the ID'
   const log = `${program} name log ${quoted(name)}`
-  const remedy = found === undefined && advice !== undefined
-    ? `\`${log}\` lists its versions. ${advice}`
-    : backup?.hint ?? `To list its versions, run: ${log}`
-  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(id)}. ${remedy}`)
+  const remedy = found === undefined && removalAdvice !== undefined
+    ? `\`${log}\` lists its versions. ${removalAdvice}`
+    : `${found === undefined ? `Give ${versionForms}. ` : ''}${backup?.hint ?? `To list its versions, run: ${log}`}`
+  throw new UsageError(`${JSON.stringify(name)} has ${problem} ${JSON.stringify(text)}. ${remedy}`)
 }
 
 /** Returns a reader for the blocks of a version's content, which also works with an upload token. */

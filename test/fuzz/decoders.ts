@@ -65,6 +65,7 @@ import * as kubo from '../../src/content/ipfs/kubo/responses.ts'
 import { decodeBinKey, decodeBinTime } from '../../src/content/ipfs/space/bin.ts'
 import { applyRedirects, parseRedirects } from '../../src/content/sites/redirects.ts'
 import { encodeRecord as encodeVersion, isVersion } from '../../src/content/versions/record.ts'
+import { parseTime } from '../../src/content/versions/version-times.ts'
 import { decodeRecords as decodeMemberRecords } from '../../src/features/access/records.ts'
 import { webhookReason } from '../../src/features/alerts/webhook-reason.ts'
 import { decodeFile, encodeFile } from '../../src/features/backup/archive.ts'
@@ -762,6 +763,12 @@ const texts: readonly Decoder[] = [
   ofText('rate', [], ['1MB/s', '8 Mbit/s', 'off'], readRate),
   ofText('size', [], ['10GB', '1,5 TiB', '75 g'], readSize),
   ofText('duration', invalidValue, ['1h30m', '-1.5s', '3d4µs'], parseDuration),
+  ofText(
+    'version time',
+    invalidValue,
+    ['2027-01-06', '2027-01-06 18:30', '2027-01-06T18:30:07.5+01:00', '1d12h'],
+    (text) => parseTime(text, 0)
+  ),
   ofText(
     'time',
     invalidValue,

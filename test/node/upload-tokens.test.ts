@@ -104,6 +104,8 @@ it('publishes and reads on the command line', async () => {
     .toMatchObject({ code: 0, stdout: `replaced ${file}\n` })
   expect((await run('name', 'log', `${name}/${file}`)).stdout).toMatch(/changed\n.*added\n$/)
   expect(await succeed('name', 'ls')).toContain(name)
+  expect(await run('cat', `${name}@0s/${file}`)).toMatchObject({ code: 0, stdout: 'two' })
+  expect((await run('pin', 'restore', `${name}/gone`)).stderr).toContain(` name restore ${name}/gone\n`)
 
   const { version } = await admin.names.publish('users/ben/a', 'private')
   expect((await run('cat', version.name)).stderr).toContain('this token has no file named')

@@ -17,3 +17,9 @@ export function sameContentId ({ cid, content }: NameVersion, versions: readonly
   const first = versions.findLast((each) => each.content === content)
   return first === undefined || first.cid === cid ? undefined : versionId(first, versions)
 }
+
+/** Returns true if `id` is the end of `cid`, and is long enough to be an ID. */
+export const hasId = (cid: string, id: string): boolean => id.length >= tagLength && cid.endsWith(id)
+
+/** Returns true if some version could have this ID. The CID of a version is in base32. */
+export const mayBeId = (text: string): boolean => text.length >= tagLength && /^[a-z2-7]+$/.test(text)

@@ -12,12 +12,14 @@ import { listFolderOf, NoBackupError, withArchive } from '../../../features/back
 import { type FileList, filesOf, listsIn } from '../../../features/backup/file-lists.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { quoted } from '../../invocation.ts'
-import { command, type CommandContext, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, toggle, UsageError, type Values } from '../command.ts'
 import { filterFlags, filterOf } from '../flags/selection.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName, publishedPrefix } from '../lookup/resolve.ts'
+import { pathRestoreAdvice } from '../lookup/restore-advice.ts'
 import { snapshotFlag } from './backup-flags.ts'
+import { resolveArguments } from './restore-arguments.ts'
 import { restoreFiles, type Selection } from './restore-files.ts'
 import { chooseSnapshot, damagedList, labelOf, warnOfLarger } from './snapshots.ts'
 import { describeList } from './version-count.ts'
@@ -30,6 +32,8 @@ const restoreFlags = {
   snapshot: snapshotFlag
 } as const
 type Context = CommandContext<typeof restoreFlags>
+
+const isOffline = ({ list, snapshots }: Values<typeof restoreFlags>): boolean => list || snapshots
 
 /**
  * Lists the command-line arguments that would select this pin by name. If the pin is a version, the list includes its
@@ -48,7 +52,12 @@ function argumentsOf (pin: Pin): readonly string[] {
  * Returns the selection that the arguments and the filter describe. Throws if an argument or the filter matches no
  * file.
  */
-async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selection> {
+async function selectionOf (
+  context: Context,
+  snapshot: readonly FileList[],
+  names: readonly string[]
+): Promise<Selection> {
+  const { args: [folder = ''], flags } = context
   const filter = filterOf(flags)
   if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }
   const conditions = pinSelection(selectionQuery(filter ?? {})) ?? {}
@@ -67,6 +76,13 @@ async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: re
     if (!selects(pin)) continue
     for (const key of keysOf(pin)) missing.delete(key)
     if (missing.size === 0) return { selects, isRequested }
+  }
+  const unknown = [...missing].filter((text) => isName(text) && /[@/]/.test(text))
+  const cids = unknown.length === 0
+    ? undefined
+    : await resolveArguments(context, folder, flags.snapshot, snapshot, unknown)
+  if (cids !== undefined && cids.size > 0) {
+    return await selectionOf(context, snapshot, names.map((text) => cids.get(text.normalize()) ?? text))
   }
   const [name] = missing
   throw new UsageError(
@@ -116,10 +132,14 @@ async function listFiles (
   if (damaged.size > 0) throw damagedList()
 }
 
-/** Throws unless `folder` is a backup. It may be the name of a file that was just removed. */
-async function requireBackup ({ program, sameMachine }: Context, folder: string): Promise<void> {
-  await listFolderOf(folder).catch((cause: unknown) => {
+/** Throws unless `folder` is a backup. It may be the name of a file that was just removed, or a path inside a name. */
+async function requireBackup (context: Context, folder: string): Promise<void> {
+  const { program, sameMachine, flags } = context
+  await listFolderOf(folder).catch(async (cause: unknown) => {
     if (!(cause instanceof NoBackupError)) throw cause
+    const mayBeName = !isOffline(flags) && (!isAbsolute(folder) || folder.startsWith(publishedPrefix))
+    const ofPath = mayBeName ? await pathRestoreAdvice(context, folder) : undefined
+    if (ofPath !== undefined) throw new UsageError(`${cause.message}. ${ofPath}`, { cause })
     const advice = isPinswarm(program) && !isAbsolute(folder)
       ? `To bring back a removed file instead, run: ${sameMachine} pin restore ${quoted(folder)}`
       : `To list the removed files that need no backup, run: ${sameMachine} pin restore --list`
@@ -131,7 +151,7 @@ export const restore = command({
   usage: '<folder> [NAME|CID]…',
   description:
     `Brings back the files of a backup, with their names, numbers of copies and metadata, into a new or a running cluster.
-A name selects every file, whole folder or version that has it, and NAME@TAG from --list one of them. An interrupted run continues when you repeat it.
+A name selects every file, whole folder or version that has it, and NAME@TAG from --list one of them. NAME@2027-01-06 or NAME@3d selects the newest version up to then. An interrupted run continues when you repeat it.
 
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
 shared. The command waits until the files are safe. If too few machines are online and have space, the exit code is 4.
@@ -140,22 +160,22 @@ A published name that the cluster has keeps its current version and its sharing.
 skipped, unless you select one by its tag. One that would become current is then restored as a separate file.
 
 To read a single file of a backup, also on a machine without a cluster, use "ls --backup" and "get --backup".
-To undo a recent removal without a backup, use "pin restore".`,
+To undo a recent removal without a backup, use "pin restore". For a file or folder inside a published name, use "name restore".`,
   examples: [
     ['restore /mnt/usb/cluster', 'restore the latest snapshot'],
     ['restore --snapshots /mnt/usb/cluster', 'list the snapshots'],
     ['restore --snapshot 3 /mnt/usb/cluster photos', 'restore one folder from an earlier snapshot']
   ],
   flags: restoreFlags,
-  isOffline: ({ list, snapshots }) => list || snapshots,
+  isOffline,
   run: async (context) => {
-    const { args: [folder = ''], flags } = context
+    const { args: [folder = '', ...names], flags } = context
     if (folder === '') throw new UsageError('give the folder of the backup, as in: restore /mnt/usb/cluster')
     await requireBackup(context, folder)
     if (flags.snapshots) return await listSnapshots(context, folder)
     const snapshot = await chooseSnapshot(folder, flags.snapshot)
     if (flags.snapshot === 0) await warnOfLarger(context, folder, snapshot)
-    const selection = await selectionOf(context, snapshot)
+    const selection = await selectionOf(context, snapshot, names)
     await (flags.list
       ? listFiles(context, folder, snapshot, selection)
       : restoreFiles(context, folder, snapshot, { ...selection, includeExpired: flags.includeExpired }))

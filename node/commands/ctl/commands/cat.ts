@@ -46,6 +46,7 @@ An encrypted name needs --identity or --ciphertext. A damaged file is printed up
   examples: [
     ['cat notes.txt', 'print a file'],
     ['cat QmZ5Ya…/docs/readme.md', 'print a file inside a directory'],
+    ['cat docs@3d/plan.txt', 'print a file from the newest kept version that is at least three days old'],
     ['cat bafy… | tar x', 'pipe a file to another program'],
     ['cat --identity key.txt taxes/2026.txt', 'decrypt a file'],
     ['cat --backup /mnt/usb/cluster notes.txt', 'print a file from a backup']

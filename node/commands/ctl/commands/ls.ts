@@ -112,7 +112,7 @@ export const ls = command({
 
 If several files have the same name, each is listed as NAME@TAG, the newest first. The tag of a file never changes.
 
-A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`. An upload token lists only its own names, without their copies.
+A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version by its ID from \`name log\`, or the newest kept one up to a date or duration, such as 2027-01-06 or 3d. An upload token lists only its own names, without their copies.
 
 On a terminal, the state "waiting" means that a file lacks copies only because a portable machine is away. Other output calls it at risk.
 

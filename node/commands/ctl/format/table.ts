@@ -2,6 +2,8 @@
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { wrapLine } from '../../cli/wrap.ts'
 
+export { formatDate } from '../../../../src/base/encoding/local-time.ts'
+
 const gap = '  '
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
@@ -36,11 +38,4 @@ export function* table (
     const start = widthOf(name) > first ? `${name}\n${padded('', first)}` : padded(name, first)
     yield `${[start, ...cells.map((cell, at) => padded(cell, others[at]))].join(gap).trimEnd()}\n`
   }
-}
-
-/** Formats a Unix time in ms as local time, such as `2026-03-04 18:49`. */
-export function formatDate (time: number, precision: 'minutes' | 'seconds' = 'minutes'): string {
-  if (time <= 0) return '-'
-  const local = new Date(time - new Date(time).getTimezoneOffset() * 60_000)
-  return local.toISOString().slice(0, precision === 'minutes' ? 16 : 19).replace('T', ' ')
 }

@@ -5,6 +5,7 @@ import { toArray } from '../../../../src/base/async/to-array.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { readPeerId } from '../../../../src/base/input/peer-id.ts'
 import { machineName } from '../../../../src/cluster/members/machine-name.ts'
+import { hasId } from '../../../../src/content/versions/version-ids.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { quoted } from '../../invocation.ts'
 import { UsageError } from '../command.ts'
@@ -77,7 +78,7 @@ export async function resolveMachine (context: NameContext, text = '', list?: Me
     : withListed([], list)
   const selectors = meaningsOf(text)
   const found = machines.filter((machine) =>
-    selectors.some(({ name, tag }) => nameOf(machine).normalize() === name && machine.id.endsWith(tag))
+    selectors.some(({ name, tag }) => nameOf(machine).normalize() === name && (tag === '' || hasId(machine.id, tag)))
   )
   const [first] = found
   if (first === undefined) {

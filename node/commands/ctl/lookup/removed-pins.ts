@@ -4,15 +4,19 @@ import { linksApi } from '../../../../src/api/definitions/links.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { newestFirst } from '../../../../src/content/versions/history.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { publishedName } from '../../../../src/features/sharing/titles.ts'
 import { sameRemoval } from '../../../../src/model/pin/versions.ts'
-import { allVersions, type NamedPin, type PinSource, versionPin } from '../../../client/named-pins.ts'
+import { allVersions, type NamedPin, namedPins, type PinSource, versionPin } from '../../../client/named-pins.ts'
 import { isPinswarm } from '../../cli/command.ts'
+import { quoted } from '../../invocation.ts'
 import { type CtlContext, isForPerson, UsageError } from '../command.ts'
 import { supported } from '../editing.ts'
 import { parseCid } from '../ids.ts'
-import { isName, matchNames, onlyPin, publishedPrefix, suggestionOr, withTag } from './resolve.ts'
+import { isFound, isName, type Match, matchNames, onlyPin, publishedPrefix, suggestionOr, withTag } from './resolve.ts'
+import { nameAround, nameRestoreCommand, pathRestoreAdvice } from './restore-advice.ts'
 
 const listCommand = 'pin restore --list'
 
@@ -23,8 +27,16 @@ const listCommand = 'pin restore --list'
 export const isRemovedName = ({ program }: CtlContext, text: string): boolean =>
   isPinswarm(program) ? isName(text) : text.startsWith(publishedPrefix)
 
-/** Returns the removed pins that match each name in `args`, and the removal time of each pin by CID. */
-async function findRemoved (context: CtlContext, args: readonly string[], since?: string) {
+/**
+ * Returns the removed pins that match each name in `args`, and the removal time of each pin by CID. Throws if a name
+ * matches no whole pin, with the message from `explain` if that returns one.
+ */
+async function findRemoved (
+  context: CtlContext,
+  args: readonly string[],
+  since?: string,
+  explain?: (text: string, match: Match) => Promise<string | undefined>
+) {
   const { client, program, signal } = context
   const times = new Map<string, number>()
   const listPins: PinSource['listPins'] = async function* (filter) {
@@ -34,15 +46,37 @@ async function findRemoved (context: CtlContext, args: readonly string[], since?
     }
   }
   const matches = await matchNames({ client, signal, listPins }, args.filter((text) => isRemovedName(context, text)))
-  for (const [text, { pins, segments, suggestion }] of matches) {
-    if (pins.length > 0 && segments.length === 0) continue
+  for (const [text, match] of matches) {
+    if (isFound(match) && match.segments.length === 0) continue
     throw new UsageError(
-      `no removed file has the name or CID ${JSON.stringify(text)}${
-        suggestionOr(suggestion, `To list them, run: ${program} ${listCommand}`)
-      }`
+      await explain?.(text, match)
+        ?? `no removed file has the name or CID ${JSON.stringify(text)}${
+          suggestionOr(match.suggestion, `To list them, run: ${program} ${listCommand}`)
+        }`
     )
   }
   return { matches, times }
+}
+
+/** Returns the advice for an argument that is a path inside a published name, or inside a removed version of one. */
+async function explainPath (context: CtlContext, text: string, removed: Match): Promise<string | undefined> {
+  const [advice, name] = [await pathRestoreAdvice(context, text), nameAround(removed)]
+  if (advice !== undefined || name === undefined) return advice
+  const version = removed.pins.find((pin) => pin.version !== undefined && pin.published === undefined)
+  const whole = version === undefined ? name : withTag(version)
+  const restore = `${context.sameMachine} pin restore ${printable(quoted(publishedPrefix + whole))}`
+  return `${JSON.stringify(text)} is a path inside ${JSON.stringify(whole)}, which was removed. First run: ${restore}. `
+    + `Then, unless the current version has what you need, run: ${nameRestoreCommand(context, text)}`
+}
+
+/** Adds the kept versions to the removed ones among which a time selects, because one of them may be closer to it. */
+async function withKept (context: CtlContext, match: Match): Promise<Match> {
+  if (match.timed === undefined) return match
+  const { state, time } = match.timed
+  const pins = await toArray(namedPins(context, { name: state.name }))
+  const all = [...state.versions, ...pins.flatMap(({ published }) => published?.versions ?? [])]
+  const versions = [...new Map(all.map((version) => [version.cid, version])).values()].sort(newestFirst)
+  return { ...match, timed: { state: { ...state, versions }, time } }
 }
 
 /**
@@ -54,10 +88,17 @@ export async function cidsToRestore (
   args: readonly string[],
   since: string | undefined
 ): Promise<readonly string[]> {
-  const { matches, times } = await findRemoved(context, args, since)
+  const { matches, times } = await findRemoved(
+    context,
+    args,
+    since,
+    async (text, match) => await explainPath(context, text, match)
+  )
+  const candidates = new Map<string, Match>()
+  for (const [text, match] of matches) candidates.set(text, await withKept(context, match))
   const timeOf = (cid = ''): number => times.get(cid) ?? 0
   return args.flatMap((text) => {
-    const match = matches.get(text)
+    const match = candidates.get(text)
     if (match === undefined) return parseCid(text)
     const pin = onlyPin(context, text, match, listCommand)
     const cids = (pin.published?.versions ?? [pin]).map(({ cid }) => cid).sort((one, other) =>
@@ -79,7 +120,7 @@ export async function cidsToErase (context: CtlContext, args: readonly string[])
     const [match, other] = [matches.get(text), stored.get(text)]
     if (match === undefined) return parseCid(text)
     const pins = match.pins.flatMap((each): readonly NamedPin[] => each.published?.versions.map(versionPin) ?? [each])
-    const pin = onlyPin(context, text, { ...match, pins }, listCommand)
+    const pin = onlyPin({ ...context, needsId: true }, text, { ...match, pins }, listCommand)
     if (other === undefined || other.pins.length === 0 || other.segments.length > 0) return pin.cid
     throw new UsageError(
       `a file that is not removed is also named ${JSON.stringify(text)}. To erase the removed one, give ${

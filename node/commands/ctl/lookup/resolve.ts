@@ -1,7 +1,7 @@
 /**
  * Resolves the names of files in arguments. A file is given as `NAME`, or as `NAME@TAG` if several have that name. The
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
- * can also be given as `/name/NAME`, and its tags select its versions.
+ * can also be given as `/name/NAME`, and its tags select its versions. So do dates and durations, as in `NAME@3d`.
  */
 import { ApiError } from '../../../../src/api/errors.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
@@ -12,7 +12,8 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
-import { tagLength } from '../../../../src/content/versions/version-ids.ts'
+import { hasId, tagLength } from '../../../../src/content/versions/version-ids.ts'
+import { isTime } from '../../../../src/content/versions/version-times.ts'
 import { sourceOf } from '../../../client/content-source.ts'
 import {
   type NamedPin,
@@ -22,6 +23,7 @@ import {
   type Target,
   versionPin
 } from '../../../client/named-pins.ts'
+import { type SelectionContext, selectVersionAt, versionForms } from '../../../client/version-at.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { didYouMean } from '../../cli/suggest.ts'
 import { quoted } from '../../invocation.ts'
@@ -31,7 +33,7 @@ import { formatDate, table } from '../format/table.ts'
 import { parseCid, parseTarget } from '../ids.ts'
 import { storedSpelling } from './stored-spelling.ts'
 
-export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program' | 'backup'>
+export type NameContext = Pick<CtlContext, 'client' | 'signal'> & SelectionContext
 
 type ReadContext = NameContext & { readonly flags: { readonly searchTimeout: number } }
 
@@ -41,15 +43,21 @@ type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
 export interface Match {
   readonly pins: readonly NamedPin[]
   readonly segments: readonly string[]
+  /** Set if no pin matches, but the argument is a published name with a date or duration. */
+  readonly timed?: { readonly state: NameState, readonly time: string } | undefined
   /** Set if no pin matches, but one would match this argument. */
   readonly suggestion?: string
 }
+
+/** Returns true if an argument means something, even if it is ambiguous or no version is old enough. */
+export const isFound = (match: Match | undefined): boolean =>
+  match !== undefined && (match.pins.length > 0 || match.timed !== undefined)
 
 export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
 
 /** The prefix that distinguishes a published name from a file with the same name. */
 export const publishedPrefix = '/name/'
-const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
+const tagForm = new RegExp(`^[a-z\\d]{${tagLength},}$`, 'i')
 /**
  * The maximum number of names to query one by one. Each query scans the pinset on the peer, so for more names, one
  * complete listing is cheaper.
@@ -94,11 +102,13 @@ export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
 
 /**
  * Lists the ways to parse an argument as a name and a tag, with the names in Unicode form NFC. A name may itself
- * contain an @, so `a@TAG` is either the name `a` with a tag, or the name `a@TAG` without one.
+ * contain an @, so `a@TAG` is either the name `a` with a tag, or the name `a@TAG` without one. The tag may also be a
+ * time, so compare it with `hasId`.
  */
 export function meaningsOf (text: string): ReadonlyArray<{ readonly name: string, readonly tag: string }> {
-  const [, name, tag = ''] = tagged.exec(text.normalize()) ?? []
-  return [...text === '' ? [] : [{ name: text.normalize(), tag: '' }], ...name === undefined ? [] : [{ name, tag }]]
+  const [, name = '', tag = ''] = /^(.*)@([^@]*)$/s.exec(text.normalize()) ?? []
+  const isTagged = tagForm.test(tag) || (name !== '' && isTime(tag))
+  return [...text === '' ? [] : [{ name: text.normalize(), tag: '' }], ...isTagged ? [{ name, tag }] : []]
 }
 
 /** Lists the ways to split an argument into a name and a path, the longest name first. */
@@ -126,7 +136,7 @@ export const suggestionOr = (suggestion: string | undefined, advice: string): st
  * otherwise only `pin`. An empty tag selects `pin` itself.
  */
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
-  tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
+  tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => hasId(cid, tag))
 
 /**
  * When reading a backup, extends a published name with its versions from earlier snapshots, unless it already has a
@@ -139,7 +149,7 @@ async function withEarlierVersions ({ backup }: PinSource, pin: NamedPin, tag: s
 
 /**
  * Finds the pins that match each argument in `texts`. Names may contain slashes, so `a/b` can be a name, or the path
- * `b` in the pin `a`. The longest name that exists is used.
+ * `b` in the pin `a`. The longest name that exists is used. Among names of that length, a time has the lowest priority.
  */
 export async function matchNames (
   context: PinSource,
@@ -165,41 +175,52 @@ export async function matchNames (
   const found = new Map(texts.map((text): [string, Match] => {
     const matches = readingsOf(text).map(({ selectors, segments }) => ({
       pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.flatMap((pin) => taggedPins(pin, tag)) ?? []),
+      timed: selectors.flatMap(({ name, tag }) => {
+        const states = isTime(tag) ? byName.get(name)?.flatMap((pin) => pin.published ?? []) ?? [] : []
+        const state = states.find((each) => each.name === name) ?? states[0]
+        return state === undefined ? [] : { state, time: tag }
+      })[0],
       segments
     }))
-    const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
+    const { segments = [], timed } = matches.find(isFound) ?? {}
     // `segments` is the path after the longest name that exists. Collect the pins of all names that are followed by
     // this path. There can be several names, because `a/b` matches both `a` and `a/`, each with the path `b`.
-    return [text, {
-      segments,
-      pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
-    }]
+    const pins = matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
+    return [text, { segments, pins, timed: pins.length === 0 ? timed : undefined }]
   }))
-  const sites = texts.flatMap((text) => found.get(text)?.pins.length === 0 ? asSite(text) ?? [] : [])
+  const sites = texts.flatMap((text) => isFound(found.get(text)) ? [] : asSite(text) ?? [])
   if (sites.length === 0) return found
   const ofSites = await matchNames(context, sites, list)
   return new Map(Array.from(found, ([text, match]) => {
     const suggestion = asSite(text) ?? ''
-    return [text, ofSites.get(suggestion)?.pins[0] === undefined ? match : { ...match, suggestion }]
+    return [text, isFound(ofSites.get(suggestion)) ? { ...match, suggestion } : match]
   }))
 }
 
-/** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
+/** Returns a sentence about the forms of a version, if an argument that matched nothing may have tried to give one. */
+const versionAdvice = (text: string): string =>
+  text.includes('@') ? `After a published name and @, give ${versionForms}. ` : ''
+
+/**
+ * Returns the only pin of a match, or the version that its time selects. Otherwise lists the candidates on stderr, and
+ * throws UsageError.
+ */
 export function onlyPin (
-  { err, program, backup }: NameContext,
+  context: NameContext,
   text: string,
-  { pins, segments, suggestion }: Match,
+  { pins, timed, segments, suggestion }: Match,
   listCommand?: string
 ): NamedPin {
+  if (timed !== undefined) return versionPin(selectVersionAt(context, timed.state, timed.time))
+  const { err, program, backup } = context
   const sorted = pins.toSorted((one, other) => other.time - one.time)
   const [newest] = sorted
   if (newest === undefined) {
     // If the text looks like a mistyped CID or path, throw the parse error, which is more helpful than the error below.
     if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
+    const advice = backup?.hint ?? `To search, also inside folders, run: ${program} ls -r --search TEXT`
     throw new UsageError(
-      `no file is named ${JSON.stringify(text)}${
-        suggestionOr(suggestion, backup?.hint ?? `To search, also inside folders, run: ${program} ls -r --search TEXT`)
-      }`
+      `no file is named ${JSON.stringify(text)}${suggestionOr(suggestion, versionAdvice(text) + advice)}`
     )
   }
   if (pins.length === 1) return newest
@@ -221,7 +242,7 @@ export function onlyPin (
 }
 
 /** Converts a match to a content path. Throws UsageError unless the match has exactly one pin. */
-export function targetOf (context: NameContext, text: string, match: Match): Target {
+export function targetOf (context: NameContext, text: string, match: Match): Target & { readonly pin: NamedPin } {
   const pin = onlyPin(context, text, match)
   return { path: [storedPath(pin), ...match.segments].join('/'), pin }
 }
@@ -268,14 +289,15 @@ export const resolveReadable = async (context: ReadContext, args: readonly strin
     const matches = await matchNames(context, args, ownNames)
     const targets = args.map((text) => {
       const match = matches.get(text)
-      if (match?.pins[0] === undefined) {
+      if (match === undefined || !isFound(match)) {
         throw new UsageError(
           `this token has no file named ${JSON.stringify(text)}${
-            suggestionOr(match?.suggestion, `To list its files, run: ${context.program} name ls`)
+            suggestionOr(match?.suggestion, `${versionAdvice(text)}To list its files, run: ${context.program} name ls`)
           }`
         )
       }
-      return { ...targetOf(context, text, match), reader: nameReader(context.client, match.pins[0]) }
+      const target = targetOf(context, text, match)
+      return { ...target, reader: nameReader(context.client, target.pin) }
     })
     return await toArray(mapInOrder(targets, async (each) => await asStored(context, each, timeoutOf(context.flags))))
   })
@@ -302,7 +324,8 @@ export async function resolvePins (
     const published = match.pins.find((pin) => pin.published !== undefined)?.published
     const advice = (published && adviceFor?.(published, match.segments.join('/')))
       ?? `This command applies only to a whole file or folder, as \`${context.program} ls\` lists it`
-    throw new UsageError(`${JSON.stringify(text)} is a path inside ${JSON.stringify(match.pins[0]?.name)}. ${advice}`)
+    const { name } = match.timed?.state ?? match.pins[0] ?? {}
+    throw new UsageError(`${JSON.stringify(text)} is a path inside ${JSON.stringify(name)}. ${advice}`)
   })
 }
 

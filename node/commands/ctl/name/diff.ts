@@ -11,10 +11,11 @@ export const diff = command({
   usage: '<NAME> [FROM] [TO]',
   minArguments: 1,
   description:
-    'Lists the files that were added, changed and removed between two versions. TO is the current version by default, and FROM the one before it. Folders that are the same in both are not read.',
+    'Lists the files that were added, changed and removed between two versions. TO is the current version by default, and FROM the one before it. Each is an ID from `name log`, or a date or duration, which selects the newest kept version up to then. Folders that are the same in both are not read.',
   examples: [
     ['name diff photos', 'show what the last publish changed'],
-    ['name diff photos k3x7qa', 'compare that version with the current one']
+    ['name diff photos k3x7qa', 'compare that version with the current one'],
+    ['name diff photos 3d', 'show what has changed in the last three days']
   ],
   flags: backupFlags,
   ...readingBackup<typeof backupFlags>(async (context) => {

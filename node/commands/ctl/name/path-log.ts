@@ -18,6 +18,7 @@ import { quoted } from '../../invocation.ts'
 import type { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
 import { withoutPrefix } from '../lookup/resolve.ts'
+import { nameRestoreCommand } from '../lookup/restore-advice.ts'
 import { storedSpelling } from '../lookup/stored-spelling.ts'
 import { printLog } from './version-table.ts'
 
@@ -80,23 +81,28 @@ function changeOf ({ version, entry, error }: Found, all: readonly Found[]): Pat
 
 /** Returns the advice on how to get the latest content that differs from the current one, if there is any. */
 function adviceOf (
-  { program, flags }: CommandContext<typeof backupFlags>,
+  context: CommandContext<typeof backupFlags>,
   { name, current, versions }: NameState,
   path: string,
   all: readonly Found[]
 ): string {
+  const { program, flags } = context
   const now = all.find(({ version }) => version.cid === current.cid)?.entry
   const earlier = all.find(({ entry }) => entry !== undefined && entry.cid !== now?.cid)
   if (earlier === undefined) return ''
+  const source = `${name}@${versionId(earlier.version, versions)}/${path}`
   const words = [
     ...earlier.version.recipientsHash === undefined ? [] : ['--identity', 'KEYFILE'],
     ...flags.backup === undefined ? [] : ['--backup', flags.backup],
     ...flags.snapshot === 0 ? [] : ['--snapshot', String(flags.snapshot)],
-    `${name}@${versionId(earlier.version, versions)}/${path}`
+    source
   ]
+  const intoName = flags.backup === undefined
+    ? `To put it back into the name, run: ${nameRestoreCommand(context, source)}\n`
+    : ''
   return `To get ${now === undefined ? 'it' : 'its previous content'} back, run: ${program} get ${
     printable(words.map((word) => quoted(word)).join(' '))
-  }\nTo replace an existing copy with it, add --update -o PATH.\n`
+  }\nTo replace an existing copy with it, add --update -o PATH.\n${intoName}`
 }
 
 /** Lists the versions in which a path was added, changed or removed, the newest first. */

@@ -298,6 +298,8 @@ it('ends all links to a name, however it is given, also those to a file that it 
   const version = await publish(peer, 'trip', ['bird.txt'])
   expect((await pinswarm(peer, 'share', '--private', 'trip')).stderr)
     .toContain(`It opens version ${version.slice(-6)}, and does not show later changes`)
+  expect((await pinswarm(peer, 'share', 'trip@0s/bird.txt')).stderr)
+    .toMatch(new RegExp(`is ${version} from .*It opens version ${version.slice(-6)}`, 's'))
 
   await publish(peer, 'site:a.example', ['.well-known/.env', '.well-known/.git/config'])
   const refused = await pinswarm(peer, 'share', 'site:a.example')

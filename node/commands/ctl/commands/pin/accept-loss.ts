@@ -20,7 +20,9 @@ pinswarm accepts a NAME, which selects the current version, or NAME@VERSION.`,
   flags: { force: toggle('accept the loss although an offline server may still have the blocks') },
   run: async (context) => {
     const { client, args, flags: { force }, out, err, signal } = context
-    const [cid] = args.length === 1 ? await resolveCids(context, args, ({ current }) => [current]) : []
+    const [cid] = args.length === 1
+      ? await resolveCids({ ...context, needsId: true }, args, ({ current }) => [current])
+      : []
     if (cid === undefined) throw new UsageError('give the CID of one file')
     const [accepted, failed] = [new Set<string>(), new Set<string>()]
     for await (const line of supported(client.acceptLoss(cid, { force, signal }), 'accept a loss')) {

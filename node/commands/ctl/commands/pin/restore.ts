@@ -2,6 +2,7 @@
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
+import { isForbidden } from '../../../../client/upload-token.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { quoted } from '../../../invocation.ts'
 import { command, type CtlContext, text, toggle, UsageError } from '../../command.ts'
@@ -10,6 +11,7 @@ import { duration } from '../../flags/duration.ts'
 import { filterFlags, filterOf } from '../../flags/selection.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToRestore, isRemovedName, nameOfPin } from '../../lookup/removed-pins.ts'
+import { pathRestoreAdvice } from '../../lookup/restore-advice.ts'
 
 const formatPin = (pin: JsonObject): string => `${asText(pin['cid'], 'cid')} | ${nameOfPin(pin)}`
 
@@ -29,16 +31,21 @@ function sinceOf (given: string): string | undefined {
   return given.includes(':') ? given : `${duration('').read(given, 'since', 0)}ms`
 }
 
-/** Rethrows an error, or points to `restore` if the argument that matched no removed file is a backup. */
-async function explainBackup (
-  { sameMachine }: CtlContext,
+/**
+ * Rethrows an error, or points to `restore` if the argument that matched no removed file is a backup. An upload token
+ * cannot list the removed files, but may use `name restore`.
+ */
+async function explainFailure (
+  context: CtlContext,
   [folder = '']: readonly string[],
   cause: unknown
 ): Promise<never> {
+  const advice = isForbidden(cause) ? await pathRestoreAdvice(context, folder) : undefined
+  if (advice !== undefined) throw new UsageError(advice, { cause })
   const { listFolderOf } = await import('../../../../features/backup/backup-folder.ts')
   if (!(cause instanceof UsageError) || await listFolderOf(folder).then(() => false, () => true)) throw cause
   throw new UsageError(
-    `${folder} is a backup. To bring back its files, run: ${sameMachine} restore ${quoted(folder)}`,
+    `${folder} is a backup. To bring back its files, run: ${context.sameMachine} restore ${quoted(folder)}`,
     { cause }
   )
 }
@@ -50,13 +57,13 @@ export const pinRestore = command({
 Select them by CID, or with --since and the filters. Existing files are never changed, and restored files are not shared.
 
 pinswarm also accepts the NAME of a removed file, or NAME@VERSION. A published name selects the versions of its last
-removal or, with --since, of all removals since then.
+removal or, with --since, of all removals since then. NAME@2027-01-06 or NAME@3d selects the newest version up to then.
 
 The content survives until a garbage collection deletes it. Each file is reported with "content present" if a former
 holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
 A file with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.
 
-To bring back the files of a backup, use "restore".`,
+To bring back a file or folder inside a published name, use "name restore". For the files of a backup, use "restore".`,
   examples: [
     ['pin restore --list', 'list the removed files, latest first'],
     ['pin restore QmT78z…', 'restore one file'],
@@ -92,7 +99,7 @@ To bring back the files of a backup, use "restore".`,
       return `${formatPin(asObject(pin, 'pin'))} | content ${state}${isCleared === true ? ' | expiry removed' : ''}`
     }
     const cids = await cidsToRestore(context, args, selection.since)
-      .catch(async (cause: unknown) => await explainBackup(context, args, cause))
+      .catch(async (cause: unknown) => await explainFailure(context, args, cause))
     const pins = args.length > 0 ? cids : selection
     const failed = await printResults(client.pinRestore(pins, { dryRun, includeExpired, signal }), {
       total: cids.length,

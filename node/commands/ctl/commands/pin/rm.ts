@@ -73,7 +73,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
     throw new UsageError('give the names or CIDs to remove, as in: rm photos')
   }
   const pins = await resolvePins(
-    context,
+    { ...context, needsId: true },
     args.length === 0 ? [''] : args,
     parseTarget,
     (state, path) => pathRemovalAdvice(context, state, path)

@@ -103,7 +103,9 @@ The exit code is 1 if any file could not be changed.`,
       throw new UsageError('select the files with either CIDs, a filter such as --name-prefix, or --all')
     }
     const edit = editOf(flags)
-    let pins: string[] | SelectionRequest = args.length > 0 ? await resolveCids(context, args) : filter ?? {}
+    let pins: string[] | SelectionRequest = args.length > 0
+      ? await resolveCids({ ...context, needsId: true }, args)
+      : filter ?? {}
     if (args.length === 0 && !dryRun && !flags.yes) {
       requireTerminal()
       const cids: string[] = []
