@@ -3,9 +3,11 @@ import { decodeIgnoreFile } from '../../node/folders/disk/ignore-file.ts'
 import { decodeAges } from '../../node/folders/record/trash.ts'
 import { concat } from '../../src/base/encoding/bytes.ts'
 import { checksum } from '../../src/base/encoding/checksum.ts'
+import { nameOfBytes } from '../../src/base/encoding/file-names.ts'
 import { parseJson } from '../../src/base/encoding/go/json.ts'
 import { withoutPassword } from '../../src/content/sites/headers.ts'
 import { followLinks } from '../../src/content/sites/symlinks.ts'
+import { correctionJson } from '../../src/content/versions/edit-json.ts'
 import { versionJson } from '../../src/content/versions/version-json.ts'
 import { decodeSample, encodeSample, type Sample } from '../../src/features/customers/samples.ts'
 import { decodeFolderRecord, encodeFolderRecord, type StoredRecord } from '../../src/features/folders/record-codec.ts'
@@ -19,7 +21,7 @@ import type { Decoder } from './decoder.ts'
 
 const errors = ['DecodeError', 'InvalidValueError']
 const publish =
-  `{"name":"n","source":{"kind":"edit","remove":["a"],"move":[{"from":"d","to":"e/f"}]},"options":{"keep":2,"replaces":[],"share":true}}
+  `{"name":"n","source":{"kind":"edit","remove":["a"],"move":[{"from":"d","to":"e/f"}],"restore":[{"path":"g","version":"h"}]},"options":{"keep":2,"replaces":[],"share":true}}
 {"kind":"file","path":"b","mode":420,"mtimeNs":"-15"}
 
 {"kind":"symlink","path":"c","target":"b"}
@@ -62,6 +64,12 @@ export const nameDecoders: readonly Decoder[] = [
         if (entry.kind === 'file') await collect(entry.content)
       }
     }
+  },
+  {
+    name: 'upload-correction',
+    errors,
+    seeds: () => [new TextEncoder().encode('{"remove":["a"],"keep":["b/c"]}')],
+    decode: (bytes) => correctionJson.decode(parseJson(nameOfBytes(bytes)), 'correction', true)
   },
   {
     name: 'name-version',

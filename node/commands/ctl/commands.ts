@@ -71,6 +71,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
         ),
         put: lazy('Add a file or folder to a name', async () => (await import('./name/put.ts')).put),
         mv: lazy('Move or rename a path in a name', async () => (await import('./name/change.ts')).mv),
+        restore: lazy(
+          'Put a removed or overwritten path back',
+          async () => (await import('./name/restore.ts')).restore
+        ),
         rollback: lazy(
           'Make an earlier version current again',
           async () => (await import('./name/change.ts')).rollback

@@ -17,7 +17,7 @@ import { nameReader } from '../../../client/upload-token.ts'
 import { quoted } from '../../invocation.ts'
 import type { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
-import { withoutPrefix } from '../lookup/resolve.ts'
+import { meaningsOf, withoutPrefix } from '../lookup/resolve.ts'
 import { nameRestoreCommand } from '../lookup/restore-advice.ts'
 import { storedSpelling } from '../lookup/stored-spelling.ts'
 import { printLog } from './version-table.ts'
@@ -34,22 +34,26 @@ type PathChange = 'added' | 'changed' | 'removed' | 'present' | 'unreadable'
 
 /**
  * Splits an argument into the longest name that exists and the path after it. Returns undefined if the argument has no
- * slash, or starts with no name.
+ * slash, or starts with no name. With `hasVersion`, the name may be followed by `@` and the `tag` of a version.
  */
 export async function findPath (
   context: CtlContext,
-  text: string
-): Promise<{ readonly state: NameState, readonly path: string } | undefined> {
+  text: string,
+  hasVersion = false
+): Promise<{ readonly state: NameState, readonly tag: string, readonly path: string } | undefined> {
   if (!text.includes('/')) return undefined
   for (const parts of Array.from(new Set([text, withoutPrefix(text)]), (each) => each.split('/'))) {
     for (let length = parts.length; length > 0; length--) {
-      const name = parts.slice(0, length).join('/')
-      const state = name === '' ? undefined : await findName(context, name).catch((error: unknown) => {
-        // A path may be invalid as a name, and an upload token may not ask for the names of others.
-        if (errorCodeOf(error) !== 'invalid_request' && !hasStatus(error, 403)) throw error
-        return undefined
-      })
-      if (state !== undefined) return { state, path: parts.slice(length).filter((part) => part !== '').join('/') }
+      for (const { name, tag } of meaningsOf(parts.slice(0, length).join('/')).slice(0, hasVersion ? undefined : 1)) {
+        const state = await findName(context, name).catch((error: unknown) => {
+          // A path may be invalid as a name, and an upload token may not ask for the names of others.
+          if (errorCodeOf(error) !== 'invalid_request' && !hasStatus(error, 403)) throw error
+          return undefined
+        })
+        if (state !== undefined) {
+          return { state, tag, path: parts.slice(length).filter((part) => part !== '').join('/') }
+        }
+      }
     }
   }
   return undefined
@@ -91,18 +95,17 @@ function adviceOf (
   const earlier = all.find(({ entry }) => entry !== undefined && entry.cid !== now?.cid)
   if (earlier === undefined) return ''
   const source = `${name}@${versionId(earlier.version, versions)}/${path}`
+  const target = `${name}@${versionId(earlier.version, versions)}/${path}`
   const words = [
     ...earlier.version.recipientsHash === undefined ? [] : ['--identity', 'KEYFILE'],
     ...flags.backup === undefined ? [] : ['--backup', flags.backup],
     ...flags.snapshot === 0 ? [] : ['--snapshot', String(flags.snapshot)],
-    source
+    target
   ]
-  const intoName = flags.backup === undefined
-    ? `To put it back into the name, run: ${nameRestoreCommand(context, source)}\n`
-    : ''
+  const restore = `To put it back into the name, run: ${program} name restore ${printable(quoted(target))}\n`
   return `To get ${now === undefined ? 'it' : 'its previous content'} back, run: ${program} get ${
     printable(words.map((word) => quoted(word)).join(' '))
-  }\nTo replace an existing copy with it, add --update -o PATH.\n${intoName}`
+  }\nTo replace an existing copy with it, add --update -o PATH.\n${flags.backup === undefined ? restore : ''}`
 }
 
 /** Lists the versions in which a path was added, changed or removed, the newest first. */

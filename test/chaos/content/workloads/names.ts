@@ -11,8 +11,10 @@ import { collect } from '../../../contract/values.ts'
 import {
   added,
   edit,
+  entriesOf,
   type Files,
   folder,
+  isWithin,
   move,
   moved,
   withFolders,
@@ -30,7 +32,7 @@ import type { SimFile } from './files.ts'
 
 const name = 'folder'
 const keep = 2
-const styles = ['upload', 'put', 'put', 'move', 'move', 'remove', 'rollback']
+const styles = ['upload', 'put', 'put', 'move', 'move', 'remove', 'rollback', 'restore', 'keep']
 const growingStyles = ['upload', 'put', 'put', 'put', 'put', 'put', 'put', 'remove', 'rollback']
 /** All uploads have these files, and the folders above them. */
 const shared = { index: 'same', 'lib/one': 'first', 'lib/deep/two': 'second' }
@@ -68,6 +70,21 @@ function editOf (style: string, before: Files, change: Files, pick: number, requ
   const to = `moved-${request}/${path}`
   return [withFolders(moved(before, path, to)), move(path, to)]
 }
+
+const within = (files: Files, top: string): Files =>
+  Object.fromEntries(Object.entries(files).filter(([path]) => isWithin(path, top)))
+
+/** Returns an edit that puts the folder `docs` back as an earlier version has it. */
+const restoreOf = (before: Files, version: string, old: Files): [Files, NameSource] => [
+  { ...before, ...within(old, 'docs') },
+  { kind: 'edit', entries: [], restore: [{ path: 'docs', version }] }
+]
+
+/** Returns an upload that takes back its folder `lib`, as `publish` does with one that it cannot read. */
+const keepOf = (before: Files, whole: Files): [Files, NameSource] => [
+  { ...without(withFolders(whole), 'lib'), ...within(before, 'lib') },
+  { kind: 'folder', entries: [...entriesOf(whole), ...entriesOf({ '': '{"keep":["lib"]}' })] }
+]
 
 export class NameActions {
   readonly #cluster: SimCluster<EmbeddedIpfs>
@@ -135,13 +152,18 @@ export class NameActions {
     this.#actions.run(member, `publish version ${request} (${style}${label})`, async ({ peer, life }) => {
       const [names, begun] = [namesOf(peer), clock.now()]
       const state = await names.get(name)
-      const base = style === 'rollback' ? state?.versions[Math.floor(pick * state.versions.length)] : state?.current
+      const picked = state?.versions[Math.floor(pick * state.versions.length)]
+      const base = style === 'rollback' ? picked : state?.current
       const isUpload = base === undefined || style === 'upload'
       const before = this.#contents.get(base?.content ?? '')?.files
       const [files, source]: [Files, NameSource] = isUpload
         ? [withFolders(whole), folder(whole)]
         : style === 'rollback'
         ? [{ ...before }, { kind: 'path', path: base.content }]
+        : style === 'restore'
+        ? restoreOf({ ...before }, picked?.cid ?? '', { ...this.#contents.get(picked?.content ?? '')?.files })
+        : style === 'keep'
+        ? keepOf({ ...before }, whole)
         : editOf(style, { ...before }, change, pick, request)
       const { cid: root, blocks } = await added(files)
       const content = root.toString()
@@ -149,8 +171,8 @@ export class NameActions {
       const { version, changed } = await names.publish(name, source, {
         request,
         keep,
-        // Moves, removals and rollbacks need no key.
-        ...(isUpload || style === 'put') && writer,
+        // Moves, removals, restores and rollbacks need no key.
+        ...(isUpload || style === 'put' || style === 'keep') && writer,
         ...isUpload
           ? { replicationFactorMin: copies, replicationFactorMax: copies }
           : { replaces: headsOf(state).map(({ cid }) => cid) }

@@ -10,6 +10,7 @@ import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import { FragileStore } from '../../../chaos/simulation/fragile-store.ts'
 import { Family, Person, textsIn } from '../../folders/family.ts'
+import { LiveDisk } from '../../folders/live-disk.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 import type { RunResult } from '../run-in-process.ts'
@@ -70,6 +71,18 @@ it('accepts --force-http after the command, and needs it for plain HTTP', async 
   Object.assign(person.env, ana.env)
   expect(await person.run('account')).toMatchObject({ code: 1, stderr: expect.stringContaining('add --force-http') })
   expect(await person.succeed('account', '--force-http')).toContain('You have no files')
+})
+
+it('restores a path, and keeps the earlier content of a file that cannot be read', async () => {
+  const [{ family, ana }, disk] = [await setUp(), new LiveDisk()]
+  await ana.write({ a: 'one', b: 'one' })
+  await ana.publish()
+  await ana.write({ a: 'two', b: 'two', c: 'two' })
+  disk.deny(join(ana.folder, 'b'))
+  expect(await ana.run('publish', ana.folder, '--name', name, '--full')).toMatchObject({ code: 1 })
+  await family.wait(5000)
+  await ana.succeed('name', 'restore', `${name}/a`)
+  expect(await family.files(name)).toEqual({ a: 'one', b: 'one', c: 'two' })
 })
 
 it('shows the account, and waits for the copies', async () => {
