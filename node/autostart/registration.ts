@@ -65,16 +65,22 @@ export async function serviceOf (folder: string, environment: Environment): Prom
 }
 
 /**
- * Returns the registration for this installation. Besides the running Node.js, it lists those on the PATH. They are
- * often links that a package manager keeps up to date, while an upgrade removes the file that they point to.
+ * Lists the Node.js programs on the PATH. They are often links that a package manager keeps up to date, while an upgrade
+ * removes the file that they point to.
  */
+export const nodesOnPath = (environment: Environment): readonly string[] =>
+  (environment['PATH'] ?? '').split(delimiter).map((directory) =>
+    join(directory, process.platform === 'win32' ? fallbackNode : 'node')
+  )
+    .filter((path) => isAbsolute(path) && existsSync(path))
+
+/** Returns the registration for this installation. Besides the running Node.js, it lists those on the PATH. */
 export function currentRegistration (folder: string, environment: Environment): Registration {
-  const onPath = (environment['PATH'] ?? '').split(delimiter).map((directory) => join(directory, 'node'))
   const script = import.meta.url.endsWith('.ts') ? 'node/bin/supervisor.ts' : 'dist/bin/supervisor.js'
   return {
     folder,
     script: join(packageFolder(), script),
-    nodes: [...new Set([process.execPath, ...onPath.filter((path) => isAbsolute(path) && existsSync(path))])]
+    nodes: [...new Set([process.execPath, ...nodesOnPath(environment)])]
   }
 }
 

@@ -9,6 +9,7 @@ import { version } from '../../../src/base/version.ts'
 import { configText } from '../../../src/config/encode.ts'
 import { withSettings } from '../../../src/config/settings/settings.ts'
 import { queryState, stopSupervisor, type SupervisorState } from '../../autostart/control.ts'
+import { versionOfNode } from '../../autostart/find-node.ts'
 import { launchdAgent } from '../../autostart/launchd-agent.ts'
 import {
   currentRegistration,
@@ -21,7 +22,7 @@ import {
   serviceOf
 } from '../../autostart/registration.ts'
 import { scheduledTask } from '../../autostart/scheduled-task.ts'
-import { outputOf, type ServiceManager, toolRunner } from '../../autostart/service-manager.ts'
+import { type ServiceManager, toolRunner } from '../../autostart/service-manager.ts'
 import type { StorageState } from '../../autostart/storage-report.ts'
 import { systemdUnit } from '../../autostart/systemd-unit.ts'
 import { inspectFolder, type Loaded, loadFolder } from '../../folder/folder.ts'
@@ -233,7 +234,7 @@ function stateText (state: SupervisorState | undefined): string {
 async function nodeFaultsOf ({ nodes }: Registration, { environment }: Context): Promise<string[]> {
   const node = nodes.find((path) => existsSync(path))
   if (node === undefined) return [`Node.js has moved: ${nodes[0] ?? ''} is missing.`]
-  const found = /^v(\S+)/.exec(await outputOf(toolRunner(environment)(node, '--version')))?.[1]
+  const found = await versionOfNode(node, environment)
   if (found === undefined) return [`The service uses ${node}, which fails to start.`]
   return isSupportedNode(found)
     ? []

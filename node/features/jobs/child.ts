@@ -6,6 +6,7 @@ import { isAbsolute, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { onAbort } from '../../../src/base/async/signals.ts'
 import type { Environment } from '../../../src/config/config.ts'
+import { findNode } from '../../autostart/find-node.ts'
 import { supervisedVariable } from '../../autostart/supervised.ts'
 import { packageFolder } from '../../package-folder.ts'
 import { acceptedFlags } from '../../system/v8-flags.ts'
@@ -54,6 +55,17 @@ function sandboxRemedy ({ job }: Run): string {
 const installedScript = (): string =>
   join(packageFolder(), import.meta.url.endsWith('.ts') ? 'node/bin/pinswarm.ts' : 'dist/bin/pinswarm.js')
 
+const restartRemedy = 'Restart the server. With autostart, run `pinswarm autostart on`'
+
+/** Returns the server's own Node.js or, if an upgrade has deleted that, its successor. */
+async function nodeFor (environment: Environment): Promise<string> {
+  const node = existsSync(process.execPath) ? process.execPath : await findNode(environment)
+  if (node !== undefined) return node
+  throw new Error(
+    `${process.execPath} is missing, as after an upgrade of Node.js, and the server's PATH has no other supported version. ${restartRemedy}`
+  )
+}
+
 export interface ChildOptions {
   /** The server's environment. @default process.env */
   readonly environment?: Environment | undefined
@@ -67,9 +79,14 @@ export interface ChildOptions {
 export const childLauncher = (folder: string, options: ChildOptions = {}): Launch => async (run) => {
   const { environment = process.env, script = installedScript(), grace = stopGrace } = options
   const { job, firstArgs = job.args, signal, onOutput, onMessage } = run
-  if (!existsSync(script)) throw new Error(`${script} is missing. Jobs need a complete installation of pinswarm`)
-  const flags = job.kind === 'backup' ? acceptedFlags(backupFlags) : []
-  const child = spawn(process.execPath, [...flags, script, '-c', folder, job.kind, ...firstArgs], {
+  if (!existsSync(script)) {
+    throw new Error(
+      `${script} is missing. Jobs need a complete installation of pinswarm, so install it again if an upgrade of Node.js has removed it. ${restartRemedy}`
+    )
+  }
+  const node = await nodeFor(environment)
+  const flags = job.kind === 'backup' ? acceptedFlags(backupFlags, process.versions.v8, node) : []
+  const child = spawn(node, [...flags, script, '-c', folder, job.kind, ...firstArgs], {
     cwd: folder,
     env: { ...environmentOf(run, environment) },
     stdio: ['pipe', 'pipe', 'pipe', 'ipc'],
