@@ -22,7 +22,7 @@ import { everyFlag } from '../jobs/flags.ts'
 import { resolveCids } from '../lookup/resolve.ts'
 import { snapshotFlag } from './backup-flags.ts'
 import { forEachFile, withStatus } from './each-file.ts'
-import { markForJob, requireJobBackup } from './job-guards.ts'
+import { requireJobBackup } from './job-guards.ts'
 import { compareSizes, isMuchLarger, longestOf } from './snapshots.ts'
 import { acceptLoss } from './verify-losses.ts'
 import { verifyPart } from './verify-part.ts'
@@ -94,9 +94,9 @@ async function write (context: Context, folder: string, names: readonly string[]
       yield await backupFileOf(decoded, source)
     }
   }
-  await requireJobBackup(context, folder)
+  const markForJob = await requireJobBackup(context, folder, cids)
   const { versions, loss, ...result } = await withArchive(folder, 'write', context, async (archive) => {
-    await markForJob(context, folder)
+    await markForJob?.()
     const lists = await listFolderOf(folder)
     const earlier = await listsIn(lists)
     if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)

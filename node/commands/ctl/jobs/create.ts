@@ -4,31 +4,25 @@ import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import type { JobKind } from '../../../../src/features/jobs/types.ts'
 import { readRegistration, serviceOf } from '../../../autostart/registration.ts'
 import { listJobs } from '../../../features/jobs/job-folder.ts'
 import type { Job } from '../../../features/jobs/job.ts'
 import { type ExclusionFlags, Exclusions } from '../../../folders/disk/exclusions.ts'
 import { fileError } from '../../../folders/disk/files.ts'
 import { optionOf } from '../../../folders/record/exclusions.ts'
-import { sha256 } from '../../../folders/record/places.ts'
 import { RecordStore } from '../../../folders/record/store.ts'
 import { type CommandContext, type CtlContext, dashed, type Flags, UsageError, type Values } from '../command.ts'
 import { decryptionOf } from '../decrypt-flags.ts'
 import type { filterFlags } from '../flags/selection.ts'
-import { parseCid, parseTarget } from '../ids.ts'
-import { isName } from '../lookup/resolve.ts'
+import { parseTarget } from '../ids.ts'
 import { commandOf, intervalText, splitFlags } from './flags.ts'
+import { backupIdentity, jobId, type JobIdentity } from './identity.ts'
 import { type JobServer, jobServerOf, showRun } from './server.ts'
 
 type Context<T = unknown> = CommandContext<{}> & { readonly flags: T & { readonly every: number | undefined } }
 type PublishFlags = ExclusionFlags & { readonly encryptTo: readonly string[], readonly merge: boolean | undefined }
 
-interface Plan extends ReturnType<typeof splitFlags> {
-  readonly kind: JobKind
-  readonly target: string
-  /** Distinguishes the jobs of one target. */
-  readonly selection?: unknown
+interface Plan extends ReturnType<typeof splitFlags>, JobIdentity {
   readonly operands: readonly string[]
   /** Printed once the job is saved. */
   readonly notes?: readonly string[]
@@ -67,9 +61,8 @@ function environmentFor ({ environment }: CtlContext, { folder, isOwn }: JobServ
 async function create (context: Context, server: JobServer, plan: Plan): Promise<number> {
   const { err, environment, flags: { every: interval = 0 } } = context
   const { folder, isOwn, program } = server
-  const { kind, target, selection, first, later, operands } = plan
-  // A name has one job, so a sync takes over from a publish.
-  const id = sha256(JSON.stringify([kind === 'sync' ? 'publish' : kind, target, selection])).slice(0, 8)
+  const { kind, target, first, later, operands } = plan
+  const id = jobId(plan)
   const args = [...later, '--', ...operands]
   const earlier = (await listJobs(folder.path)).find((job) => job.id === id)
   const replaces = earlier !== undefined
@@ -197,12 +190,8 @@ export async function createBackupJob (
   context: Context<Values<typeof filterFlags>>,
   definitions: Flags
 ): Promise<number> {
-  const { args: [folder = '', ...given], flags } = context
-  const words = splitFlags('backup', definitions, flags)
+  const words = splitFlags('backup', definitions, context.flags)
   const server = await serverFor(context)
-  // A CID can be given as a link, whose token must not be saved.
-  const names = [...new Set(given.map((each) => isName(each) ? each : parseCid(each)))].sort()
-  const selection = [names, flags.name, flags.namePrefix, flags.owner, flags.metadata.toSorted()]
-  const target = resolve(folder)
-  return await create(context, server, { ...words, kind: 'backup', target, selection, operands: [target, ...names] })
+  const { names, ...identity } = backupIdentity(context)
+  return await create(context, server, { ...words, ...identity, operands: [identity.target, ...names] })
 }
