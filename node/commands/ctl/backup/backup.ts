@@ -2,16 +2,17 @@
 import { resolve } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { BackupFile } from '../../../../src/features/backup/archive.ts'
-import { backUpFile, backupFileOf, backUpRoots } from '../../../../src/features/backup/back-up.ts'
+import { backupFileOf } from '../../../../src/features/backup/back-up.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { reportingProgress } from '../../../client/job-progress.ts'
 import { hasFileList, remoteCluster, rethrow, stillReceiving } from '../../../client/remote-cluster.ts'
 import { listFolderOf, requireLocalFolder, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, listsIn, saveList, snapshotAt } from '../../../features/backup/file-lists.ts'
-import { recordFailures } from '../../../features/backup/uncopied.ts'
+import { leftOutMessage } from '../../../features/jobs/job.ts'
 import { codeOf } from '../../../system/files.ts'
 import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, toggle, UsageError } from '../command.ts'
@@ -21,10 +22,11 @@ import { humanBytes } from '../format/humanize.ts'
 import { everyFlag } from '../jobs/flags.ts'
 import { resolveCids } from '../lookup/resolve.ts'
 import { snapshotFlag } from './backup-flags.ts'
-import { forEachFile, withStatus } from './each-file.ts'
+import { copyFiles } from './copy-files.ts'
+import { withStatus } from './each-file.ts'
 import { requireJobBackup } from './job-guards.ts'
-import { compareSizes, isMuchLarger, longestOf } from './snapshots.ts'
-import { acceptLoss } from './verify-losses.ts'
+import { compareSizes, isMuchLarger, labelOf, longestOf } from './snapshots.ts'
+import { absentText, acceptLoss, warnOf } from './verify-losses.ts'
 import { verifyPart } from './verify-part.ts'
 import { verify } from './verify.ts'
 import { VersionCount } from './version-count.ts'
@@ -34,7 +36,9 @@ const backupFlags = {
   ...filterFlags,
   searchTimeout: duration('how long to search for each block, such as 5m (default: 60s)'),
   verify: toggle('hash the backup instead of adding to it; this needs no running cluster'),
-  acceptLoss: toggle('list what the backup is known to have lost, and stop its job from failing for that'),
+  acceptLoss: toggle(
+    'list what the backup has lost, and the pins whose content no machine has, and stop failing for them'
+  ),
   snapshot: { ...snapshotFlag, help: 'with --verify, the number of the only snapshot whose files to check' }
 } as const
 type Context = CommandContext<typeof backupFlags>
@@ -80,13 +84,12 @@ async function warnOfShrinking (
 
 async function write (context: Context, folder: string, names: readonly string[]): Promise<void> {
   const { client, flags, out, program } = context
-  const connect = (signal: AbortSignal) => remoteCluster(client, signal, timeoutOf(flags))
   const [doubt, cids] = [await whyIncomplete(context), await resolveCids(context, names)]
   const scope = names.length > 0 || filterOf(flags) !== undefined ? 'selection' : 'all'
   let listed = 0
   const listedVersions = new VersionCount()
   async function* files (): AsyncGenerator<BackupFile> {
-    const source = connect(context.signal)
+    const source = remoteCluster(client, context.signal, timeoutOf(flags))
     for await (const pin of selectedPins(context, cids)) {
       listed++
       const decoded = pinFromJson(pin)
@@ -95,63 +98,75 @@ async function write (context: Context, folder: string, names: readonly string[]
     }
   }
   const markForJob = await requireJobBackup(context, folder, cids)
-  const { versions, loss, ...result } = await withArchive(folder, 'write', context, async (archive) => {
-    await markForJob?.()
-    const lists = await listFolderOf(folder)
-    const earlier = await listsIn(lists)
-    if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
-    // If the pinset may be incomplete, save the list with the scope `selection`, which extends the earlier lists. The
-    // scope `all` would supersede them, and so hide any files that this peer's pinset lacks.
-    const list = await withStatus(
-      context,
-      () => `listing ${listedVersions.describe(context, listed)}`,
-      async () => await saveList(lists, files(), doubt === undefined ? scope : 'selection')
-    )
-    if (list === undefined) {
-      throw new UsageError(
-        `nothing was backed up: ${scope === 'all' ? 'the cluster has no files' : 'no file matches the filter'}`
+  const { copied: { versions, skipped, absent }, loss, ...result } = await withArchive(
+    folder,
+    'write',
+    context,
+    async (archive) => {
+      await markForJob?.()
+      const lists = await listFolderOf(folder)
+      const earlier = await listsIn(lists)
+      if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
+      // If the pinset may be incomplete, save the list with the scope `selection`, which extends the earlier lists. The
+      // scope `all` would supersede them, and so hide any files that this peer's pinset lacks.
+      const list = await withStatus(
+        context,
+        () => `listing ${listedVersions.describe(context, listed)}`,
+        async () => await saveList(lists, files(), doubt === undefined ? scope : 'selection')
       )
-    }
-    await warnOfShrinking(context, folder, list, earlier)
-    const { done, failed, versions } = await forEachFile(context, [list], {
-      progress: () => `${humanBytes(archive.bytes.written)} new`,
-      createJob: (signal) => {
-        const source = connect(signal)
-        return {
-          prepare: async (batch) => await backUpRoots(batch, source, archive),
-          run: async (file) => await backUpFile(file, source, archive, { signal })
-        }
+      if (list === undefined) {
+        throw new UsageError(
+          `nothing was backed up: ${scope === 'all' ? 'the cluster has no files' : 'no file matches the filter'}`
+        )
       }
-    })
-    await archive.flush()
-    await recordFailures(list, failed)
-    return {
-      versions,
-      snapshot: list.number,
-      complete: done,
-      incomplete: Math.max(failed.length, list.count - done),
-      new_bytes: archive.bytes.written,
-      loss: await verifyPart(context, folder, archive, timeoutOf(flags))
+      await warnOfShrinking(context, folder, list, earlier)
+      const copied = await copyFiles(context, list, { folder, archive }, timeoutOf(flags))
+      warnOf(context, copied.absent.map(absentText).sort())
+      return {
+        copied,
+        snapshot: list.number,
+        complete: copied.done,
+        incomplete: Math.max(copied.failed.length + copied.skipped.length, list.count - copied.done),
+        accepted: copied.skipped.length - copied.absent.length,
+        new_bytes: archive.bytes.written,
+        loss: await verifyPart(context, folder, archive, timeoutOf(flags))
+      }
     }
-  }).catch((cause: unknown) => {
+  ).catch((cause: unknown) => {
     if (codeOf(cause) !== 'ENOSPC' && codeOf(cause) !== 'EDQUOT') throw cause
     throw new Error(`the disk of ${folder} is full. Free some space, and run the command again to continue`, { cause })
   })
   const news = result.new_bytes === 0 ? 'no new content' : `${humanBytes(result.new_bytes)} of new content`
+  const accepted = result.accepted === 0
+    ? ''
+    : ` Left out ${plural(result.accepted, 'file')} whose loss you have accepted.`
   await out.value(
     result,
     () =>
-      `Backed up ${versions.done.describe(context, result.complete)} as snapshot ${result.snapshot}, with ${news}.\n`
+      `Backed up ${
+        versions.done.describe(context, result.complete)
+      } as snapshot ${result.snapshot}, with ${news}.${accepted}\n`
   )
   if (loss !== undefined) throw loss
-  if (result.incomplete > 0) {
+  const failed = result.incomplete - skipped.length
+  if (failed > 0) {
     throw new Error(
       `${
-        versions.failed.withVerb(context, result.incomplete, ['is', 'are'])
+        versions.failed.withVerb(context, failed, ['is', 'are'])
       } incomplete. Check "${program} status", and run the backup again`
     )
   }
   if (doubt !== undefined) throw new Error(`files may be missing, because ${doubt}, and run the backup again`)
+  if (absent.length === 0) return
+  context.job?.report(leftOutMessage(absent.map(labelOf)))
+  context.job?.report('stored')
+  throw new Error(
+    `no machine has the content of ${
+      plural(absent.length, 'file')
+    }. Everything else was backed up. Add that content, remove the pins, or accept the loss with: ${program} backup --accept-loss ${
+      printable(quoted(folder))
+    }`
+  )
 }
 
 export const backup = command({
@@ -165,7 +180,7 @@ new snapshot. Nothing is ever deleted from a backup.
 
 With --every, the server of this machine runs the command, and saves it as a job if it succeeds. \`jobs\` lists and removes jobs.
 
-The exit code is 0 only if every file is complete. --verify checks all snapshots, and exits with 4 if anything that was copied cannot be read.`,
+The exit code is 0 only if every file is complete, except for those of --accept-loss. --verify checks all snapshots, and exits with 4 if anything that was copied cannot be read.`,
   examples: [
     ['backup /mnt/usb/cluster', 'back up everything'],
     ['backup /mnt/usb/cluster --every 1d', 'do that now, and then every day'],

@@ -37,11 +37,18 @@ export async function withStatus<T> (
   }
 }
 
+/** Thrown by a job for a file that it leaves out, and reports by itself. */
+export class SkippedFileError extends Error {
+  override name = 'SkippedFileError'
+}
+
 export interface Tally {
-  /** The number of files that did not fail. */
+  /** The number of files that neither failed nor were skipped. */
   done: number
   /** The CIDs of the files that failed. */
   readonly failed: string[]
+  /** The CIDs of the files that were skipped. */
+  readonly skipped: string[]
   readonly versions: { readonly done: VersionCount, readonly failed: VersionCount }
   /** True if a file list does not match its checksum. Files may then be missing from it, or have wrong options. */
   hasDamagedList: boolean
@@ -85,14 +92,14 @@ export async function forEachFile (
   { progress, createJob, groupsOf = singleFiles }: FileWork
 ): Promise<Tally> {
   const versions = { done: new VersionCount(), failed: new VersionCount() }
-  const tally: Tally = { done: 0, failed: [], versions, hasDamagedList: false }
+  const tally: Tally = { done: 0, failed: [], skipped: [], versions, hasDamagedList: false }
   const total = formatCount(snapshot.reduce((sum, { count }) => sum + count, 0))
   const tasks = new TaskGroup()
   const [unlink, job] = [abortWith(tasks, context.signal), createJob(tasks.signal)]
   try {
     await withStatus(
       context,
-      () => `${formatCount(tally.done + tally.failed.length)} of ${total} done, ${progress()}`,
+      () => `${formatCount(tally.done + tally.failed.length + tally.skipped.length)} of ${total} done, ${progress()}`,
       async (report) => {
         const files = filesOf(snapshot, ({ path }) => {
           if (!tally.hasDamagedList) report(`${path} is damaged, so files may be missing or have wrong options`)
@@ -106,6 +113,10 @@ export async function forEachFile (
               versions.done.add(file.pin)
             } catch (error) {
               tasks.signal.throwIfAborted()
+              if (error instanceof SkippedFileError) {
+                tally.skipped.push(file.pin.cid.toString())
+                continue
+              }
               if (!(error instanceof IncompleteFileError)) throw error
               report(`${labelOf(file.pin)}: ${error.message}`)
               tally.failed.push(file.pin.cid.toString())
