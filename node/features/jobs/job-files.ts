@@ -9,9 +9,10 @@ import { makeFolder } from '../../system/chown.ts'
 import { writeDurable } from '../../system/durable-write.ts'
 import { codeOf, withHandle } from '../../system/files.ts'
 import { type Job, maxLeftOut } from './job.ts'
+import { isTimeOfDay, isTimeZone, isWholeDays } from './time-of-day.ts'
 
 /** The server's record of a job. It repeats a part of the definition, to describe a job whose definition is damaged. */
-export type JobState = Omit<JobStatus, 'id'>
+export type JobState = Omit<JobStatus, 'id' | 'at'>
 
 /** Asks the server for a run. A run with `firstArgs` is the first of its job. */
 export interface RunRequest {
@@ -44,30 +45,35 @@ export type FileKind = keyof Contents | 'log' | 'output'
 
 /** The maximum size of a JSON file, in bytes. */
 const maxSize = 1_000_000
+/** The longest interval of a job with a time of day, in ms. It keeps the next run within the range of dates. */
+const maxDailyInterval = 3660 * 86_400_000
 const idPattern = /^[\w-]{1,100}$/
 
 const amount = json.checked(json.integer, (value) => Number.isSafeInteger(value) && value >= 0, 'a time is invalid')
-const leftOutFile = json.struct({
-  path: json.text,
-  since: json.checked(amount, (value) => !Number.isNaN(new Date(value).getTime()), 'a date is invalid'),
-  uptime: amount
-})
+const date = json.checked(amount, (value) => value < Date.UTC(10_000, 0), 'a date is invalid')
+const leftOutFile = json.struct({ path: json.text, since: date, uptime: amount })
 const description = {
   kind: json.choice(jobKinds),
   target: json.text,
   interval: json.checked(amount, (value) => value > 0, 'the interval is 0')
 }
-export const jobJson = json.struct({
-  id: json.checked(json.text, (id) => idPattern.test(id), 'the ID is invalid'),
-  ...description,
-  args: json.listOf(json.text),
-  environment: json.mapOf(json.text)
-})
+export const jobJson = json.checked(
+  json.struct({
+    id: json.checked(json.text, (id) => idPattern.test(id), 'the ID is invalid'),
+    ...description,
+    at: json.optional(json.checked(json.text, isTimeOfDay, 'the time of day is invalid')),
+    args: json.listOf(json.text),
+    environment: json.mapOf(json.text)
+  }),
+  ({ at, interval }) => at === undefined || (isWholeDays(interval) && interval <= maxDailyInterval),
+  'the interval does not suit a time of day'
+)
 const codecs: { readonly [Kind in keyof Contents]: json.Codec<Contents[Kind]> } = {
   job: jobJson,
   state: json.struct({
     ...description,
-    lastSuccess: amount,
+    timeZone: json.optional(json.checked(json.text, isTimeZone, 'the time zone is unknown')),
+    lastSuccess: date,
     uptimeSinceSuccess: amount,
     lastError: json.optional(json.text),
     isRunning: json.boolean,
@@ -166,7 +172,8 @@ export class JobFiles {
       const found = await this.read(id, 'job')
       if (found === undefined) return undefined
       if (found.id !== id) throw new Error(`${this.pathOf(id, 'job')} contains the job ${found.id}`)
-      return { ...state, id, kind: found.kind, target: found.target, interval: found.interval, job: found }
+      const { kind, target, interval, at } = found
+      return { ...state, id, kind, target, interval, at, job: found }
     } catch (error) {
       const lastError = `${errorText(error)}. Remove the job, and repeat its command with --every`
       return { ...state, id, lastError, job: undefined }

@@ -11,6 +11,8 @@ export interface Job {
   readonly target: string
   /** The time between two runs, in ms. */
   readonly interval: number
+  /** The local time of the runs, such as `03:00`. The interval is then a number of days. */
+  readonly at?: string | undefined
   /** The arguments after the command, with absolute paths, and without the flags that apply only to the first run. */
   readonly args: readonly string[]
   /** The variables that locate the user's bases and caches. */

@@ -114,6 +114,8 @@ export class JobRunner implements LocalJobs {
 
   async #load (): Promise<void> {
     this.#loadedAt = this.#schedule.uptime
+    const zones = (): string => this.list().map(({ timeZone }) => timeZone).join('')
+    const before = zones()
     this.#schedule.update(
       await this.#files.jobs().catch((error: unknown) => {
         // The folder cannot be listed. Its jobs must not vanish, because they would then raise no alert.
@@ -122,6 +124,8 @@ export class JobRunner implements LocalJobs {
           .map((each) => ({ ...each, job: undefined, lastError: `cannot read the jobs: ${errorText(error)}` }))
       })
     )
+    // `jobs` computes the next run in the server's time zone.
+    if (zones() !== before) await this.#save()
   }
 
   #supervise (): void {

@@ -8,6 +8,7 @@ import type { Outcome } from './attempt.ts'
 import type { StoredJob } from './job-files.ts'
 import type { Job } from './job.ts'
 import { aged, leftOutAfter } from './left-out.ts'
+import { nextTimeOfDay, systemTimeZone } from './time-of-day.ts'
 
 const [minute, hour] = [60_000, 3_600_000]
 /** A call of `advance` that is this late means that the machine has slept, or that its clock was set forward. */
@@ -16,11 +17,21 @@ const wakeThreshold = 30_000
 const wakeDelay = minute
 /** The longest wait for the pinset after a start or a wake-up. */
 const maxSyncWait = 10 * minute
+/** More than the time by which daylight saving lengthens a day. */
+const longDayMargin = 3 * hour
+
+/** Returns the time at which a job that has succeeded is due again by the clock. */
+export const dueTime = (
+  { lastSuccess, interval, at, timeZone }: Pick<StoredJob, 'lastSuccess' | 'interval' | 'at' | 'timeZone'>
+): number =>
+  at === undefined ? lastSuccess + interval : nextTimeOfDay(lastSuccess, interval, at, timeZone ?? systemTimeZone())
 
 export interface ScheduleComponents {
   readonly clock: Pick<Clock, 'now' | 'monotonic'>
   /** Returns true if the server is ready, and its pinset is current. */
   readonly isCurrent: () => boolean
+  /** @default systemTimeZone */
+  readonly timeZone?: (() => string) | undefined
 }
 
 /** The times of an entry are running times. */
@@ -72,10 +83,12 @@ export class Schedule {
     if (this.#uptime >= this.#wait[1] || this.#components.isCurrent()) this.#wait = undefined
   }
 
-  /** Replaces the definitions. The stored state counts only for a job that is not known yet. */
+  /** Replaces the definitions, and reads the time zone again. The stored state counts only for a job that is not known yet. */
   update (jobs: readonly StoredJob[]): void {
     for (const id of this.#entries.keys()) if (!jobs.some((job) => job.id === id)) this.#entries.delete(id)
-    for (const stored of jobs) {
+    const { timeZone = systemTimeZone } = this.#components
+    for (const job of jobs) {
+      const stored = { ...job, timeZone: job.at === undefined ? undefined : timeZone() }
       const { id, lastSuccess, uptimeSinceSuccess, lastError } = stored
       const entry = this.#entries.get(id) ?? {
         stored,
@@ -131,14 +144,17 @@ export class Schedule {
     entry.succeededAt = this.#uptime
   }
 
-  #isDue ({ stored: { interval }, lastSuccess, succeededAt, endedAt, lastError, failures }: Entry): boolean {
+  #isDue ({ stored, lastSuccess, succeededAt, endedAt, lastError, failures }: Entry): boolean {
+    const { interval, at } = stored
     const longestDelay = Math.min(interval, hour)
     if (lastError !== undefined) {
       return failures === 0 || this.#uptime - endedAt >= backoffTime(failures, minute, longestDelay)
     }
-    const [sinceByClock, sinceByUptime] = [this.#components.clock.now() - lastSuccess, this.#uptime - succeededAt]
+    const [now, sinceByUptime] = [this.#components.clock.now(), this.#uptime - succeededAt]
     // A success in the future means that the clock was set back. The next run records a time that is valid again.
-    return sinceByClock >= interval || sinceByUptime >= (sinceByClock < 0 ? longestDelay : interval)
+    if (now < lastSuccess) return sinceByUptime >= longestDelay
+    return now >= dueTime({ ...stored, lastSuccess })
+      || sinceByUptime >= interval + (at === undefined ? 0 : longDayMargin)
   }
 
   #time (): { readonly wall: number, readonly monotonic: number } {

@@ -23,10 +23,10 @@ export const jobTitle = ({ kind, local }: JobView): string =>
 
 const units = [[86_400, 'd'], [3_600, 'h'], [60, 'min']] as const
 
-/** Formats an interval without rounding, such as `36 h`. */
-export function intervalText ({ interval_seconds: seconds }: JobView): string {
+/** Formats an interval without rounding, such as `36 h` or `1 d at 03:00`. */
+export function intervalText ({ interval_seconds: seconds, local }: JobView): string {
   const [size, unit] = units.find(([each]) => seconds % each === 0) ?? [1, 's']
-  return `${seconds / size} ${unit}`
+  return `${seconds / size} ${unit}${local?.at === undefined ? '' : ` at ${local.at}`}`
 }
 
 /** Returns `not overdue` rather than `ok` for a job of another server, because its failures are unknown. */

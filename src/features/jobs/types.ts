@@ -26,6 +26,10 @@ export interface JobStatus extends JobSummary {
   readonly id: string
   /** The name that is published or synced, or the folder of the backup. */
   readonly target: string
+  /** The local time of the runs, such as `03:00`, if the job has one. */
+  readonly at?: string | undefined
+  /** The server's time zone, if the job has a local time. */
+  readonly timeZone?: string | undefined
   /** How long the server has run since the last success, in ms. Sleep and downtime do not count. */
   readonly uptimeSinceSuccess: number
   /** Why the last run failed. Undefined if it succeeded. */

@@ -25,6 +25,7 @@ export const jobJson = object({
   local: optional(object({
     id: text,
     target: text.about('the published name, or the folder of the backup'),
+    at: optional(text).about("the time of the runs in the server's time zone, such as 03:00"),
     running: boolean,
     error: optional(text).about('why the last run failed'),
     left_out: optional(listOf(text)).about('the files that the last successful run has left out; at most 100')

@@ -97,6 +97,7 @@ export class JobWatch implements Startable {
         local: {
           id: job.id,
           target: job.target,
+          at: job.at,
           running: job.isRunning,
           error: job.lastError,
           left_out: job.leftOut?.map(({ path }) => path)

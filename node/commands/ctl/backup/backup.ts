@@ -19,7 +19,7 @@ import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { duration, timeoutOf } from '../flags/duration.ts'
 import { filterFlags, filterOf } from '../flags/selection.ts'
 import { humanBytes } from '../format/humanize.ts'
-import { everyFlag } from '../jobs/flags.ts'
+import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { resolveCids } from '../lookup/resolve.ts'
 import { snapshotFlag } from './backup-flags.ts'
 import { copyFiles } from './copy-files.ts'
@@ -32,7 +32,7 @@ import { verify } from './verify.ts'
 import { VersionCount } from './version-count.ts'
 
 const backupFlags = {
-  every: everyFlag,
+  ...timingFlags,
   ...filterFlags,
   searchTimeout: duration('how long to search for each block, such as 5m (default: 60s)'),
   verify: toggle('hash the backup instead of adding to it; this needs no running cluster'),
@@ -178,12 +178,13 @@ export const backup = command({
 Another run copies only what is new, and continues an interrupted one. If the list of files has changed, it is saved as a
 new snapshot. Nothing is ever deleted from a backup.
 
-With --every, the server of this machine runs the command, and saves it as a job if it succeeds. \`jobs\` lists and removes jobs.
+With --every or --at, the server of this machine runs the command, and saves it as a job if it succeeds. \`jobs\` lists and removes jobs.
 
 The exit code is 0 only if every file is complete, except for those of --accept-loss. --verify checks all snapshots, and exits with 4 if anything that was copied cannot be read.`,
   examples: [
     ['backup /mnt/usb/cluster', 'back up everything'],
     ['backup /mnt/usb/cluster --every 1d', 'do that now, and then every day'],
+    ['backup /mnt/usb/cluster --at 03:00', 'do that now, and then every night'],
     ['backup /mnt/usb/cluster photos', 'back up one folder'],
     ['backup --verify /mnt/usb/cluster', 'check that the backup is intact']
   ],
@@ -199,7 +200,7 @@ The exit code is 0 only if every file is complete, except for those of --accept-
       throw new UsageError('--verify checks the whole backup, and takes no selection')
     }
     if (!flags.verify && flags.snapshot !== 0) throw new UsageError('--snapshot needs --verify')
-    if (flags.every !== undefined) {
+    if (createsJob(flags)) {
       return await (await import('../jobs/create.ts')).createBackupJob(context, backupFlags)
     }
     if (flags.acceptLoss && (flags.verify || names.length > 0 || hasFilter)) {

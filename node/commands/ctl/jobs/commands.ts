@@ -3,13 +3,15 @@ import { resolve } from 'node:path'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { lastOutput, listJobs, removeJob, type StoredJob } from '../../../features/jobs/job-folder.ts'
+import { dueTime } from '../../../features/jobs/schedule.ts'
 import { isFolderLocked } from '../../../folder/lock.ts'
 import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, UsageError } from '../command.ts'
 import { formatDate, table, wrapped } from '../format/table.ts'
 import { prettyJson } from '../output.ts'
-import { commandOf, intervalText } from './flags.ts'
+import { commandOf } from './flags.ts'
 import { jobServerOf, showRun } from './server.ts'
+import { timingText } from './timing.ts'
 
 /** All commands use only the configuration folder. */
 const isOffline = (): boolean => true
@@ -33,8 +35,10 @@ async function findJob (context: CommandContext<{}>) {
 }
 
 /** Returns undefined after a failure, because only the server knows its backoff. */
-const nextRunOf = ({ lastSuccess, interval, lastError }: StoredJob, now: number): number | undefined =>
-  lastError === undefined ? Math.max(now, Math.min(lastSuccess, now) + interval) : undefined
+const nextRunOf = (job: StoredJob, now: number): number | undefined =>
+  job.lastError === undefined
+    ? Math.max(now, dueTime({ ...job, lastSuccess: Math.min(job.lastSuccess, now) }))
+    : undefined
 
 const isoTime = (time: number | undefined): string | null => time ? new Date(time).toISOString() : null
 
@@ -44,6 +48,8 @@ const jsonOf = (job: StoredJob, now: number) => ({
   target: job.target,
   args: [...job.job?.args ?? []],
   interval_seconds: job.interval / 1000,
+  at: job.at ?? null,
+  time_zone: job.timeZone ?? null,
   last_success: isoTime(job.lastSuccess),
   next_run: isoTime(nextRunOf(job, now)),
   last_error: job.lastError ?? null,
@@ -55,12 +61,12 @@ function rowOf (job: StoredJob, now: number): readonly string[] {
   const next = nextRunOf(job, now)
   const failed = job.job === undefined ? 'never' : 'retrying'
   const when = job.isRunning ? 'running' : next === undefined ? failed : next === now ? 'due' : formatDate(next)
-  return [job.target, job.id, job.kind, intervalText(job.interval), formatDate(job.lastSuccess), when]
+  return [job.target, job.id, job.kind, timingText(job), formatDate(job.lastSuccess), when]
 }
 
 export const ls = command({
   description:
-    `Lists the jobs of this machine, with their last success, their next run, their last error, and the files that they have left out. A job is a \`publish\` or a \`backup\` that was run with --every. To change it, repeat that command.`,
+    `Lists the jobs of this machine, with their last success, their next run, their last error, and the files that they have left out. A job is a \`publish\` or a \`backup\` that was run with --every or --at. To change it, repeat that command.`,
   examples: [['jobs', 'list the jobs'], ['--enc json jobs', 'also print their arguments']],
   isOffline,
   run: async (context) => {
@@ -74,6 +80,8 @@ export const ls = command({
     const header = ['TARGET', 'ID', 'COMMAND', 'EVERY', 'LAST SUCCESS', 'NEXT RUN']
     await out.text([...table(header, jobs.map((job) => rowOf(job, now)))].join(''))
     await out.text(`\n${jobs.flatMap(({ id, job }) => job ? `${id}: ${printable(commandOf(job))}\n` : []).join('')}`)
+    const timeZone = jobs.find((job) => job.timeZone !== undefined)?.timeZone
+    if (timeZone !== undefined) await out.text(`\nThe server's time zone is ${printable(timeZone)}.\n`)
     for (const { id, target, lastError, leftOut } of jobs) {
       if (leftOut !== undefined) {
         const lines = [

@@ -1,4 +1,4 @@
-/** Implements `--every`, which turns a `publish`, a `sync` or a `backup` into a job. */
+/** Implements `--every` and `--at`, which turn a `publish`, a `sync` or a `backup` into a job. */
 import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
@@ -15,11 +15,14 @@ import { type CommandContext, type CtlContext, dashed, type Flags, UsageError, t
 import { decryptionOf } from '../decrypt-flags.ts'
 import type { filterFlags } from '../flags/selection.ts'
 import { parseTarget } from '../ids.ts'
-import { commandOf, intervalText, splitFlags } from './flags.ts'
+import { commandOf, splitFlags } from './flags.ts'
 import { backupIdentity, jobId, type JobIdentity } from './identity.ts'
 import { type JobServer, jobServerOf, showRun } from './server.ts'
+import { type TimingFlags, timingOf, timingText } from './timing.ts'
 
-type Context<T = unknown> = CommandContext<{}> & { readonly flags: T & { readonly every: number | undefined } }
+type Context<T = unknown> = CommandContext<{}> & {
+  readonly flags: T & Pick<TimingFlags, 'every'> & Partial<TimingFlags>
+}
 type PublishFlags = ExclusionFlags & { readonly encryptTo: readonly string[], readonly merge: boolean | undefined }
 
 interface Plan extends ReturnType<typeof splitFlags>, JobIdentity {
@@ -27,6 +30,9 @@ interface Plan extends ReturnType<typeof splitFlags>, JobIdentity {
   /** Printed once the job is saved. */
   readonly notes?: readonly string[]
 }
+
+/** Returns the flags of the runs. `--at` is not among them, because it is a part of the job's definition. */
+const flagsOfRuns: typeof splitFlags = (kind, flags, values) => splitFlags(kind, flags, { ...values, at: undefined })
 
 /** The variables that locate the bases and the cache of `publish`, and that `~/` in a pattern stands for. */
 const locations = ['HOME', 'USERPROFILE', 'LOCALAPPDATA', 'XDG_STATE_HOME', 'XDG_CACHE_HOME']
@@ -59,7 +65,8 @@ function environmentFor ({ environment }: CtlContext, { folder, isOwn }: JobServ
 }
 
 async function create (context: Context, server: JobServer, plan: Plan): Promise<number> {
-  const { err, environment, flags: { every: interval = 0 } } = context
+  const { err, environment, flags: { every, at } } = context
+  const timing = timingOf({ every, at })
   const { folder, isOwn, program } = server
   const { kind, target, first, later, operands } = plan
   const id = jobId(plan)
@@ -71,7 +78,7 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
       id,
       kind,
       target,
-      interval,
+      ...timing,
       args,
       environment: environmentFor(context, server)
     },
@@ -83,10 +90,13 @@ async function create (context: Context, server: JobServer, plan: Plan): Promise
   }
   const lines = [
     `${replaces ? 'Replaced' : 'Saved'} the job ${id}, which runs every ${
-      intervalText(interval)
+      timingText(timing)
     }. To check it, run: ${program} jobs`,
     ...plan.notes ?? []
   ]
+  if (earlier?.at !== undefined && at === undefined) {
+    lines.push(`It no longer runs at ${earlier.at}. To keep that time, repeat the command with --at ${earlier.at}`)
+  }
   if (earlier?.job !== undefined && !isDeepStrictEqual(earlier.job.args, args)) {
     lines.push(`It used to run: ${commandOf(earlier.job)}`, `It now runs: ${commandOf({ kind, args })}`)
   }
@@ -156,7 +166,7 @@ export async function createPublishJob (
   definitions: Flags,
   { name, isLocal }: { readonly name: string, readonly isLocal: boolean }
 ): Promise<number> {
-  const words = splitFlags('publish', definitions, { ...withAbsolutePaths(context.flags) })
+  const words = flagsOfRuns('publish', definitions, { ...withAbsolutePaths(context.flags) })
   const server = await serverFor(context)
   const source = isLocal ? await localSource(context, server, name) : ipnsSource(context)
   return await create(context, server, { ...words, kind: 'publish', target: name, operands: [source] })
@@ -178,7 +188,7 @@ export async function createSyncJob (
   await decryptionOf({ identity: given })
   await requirePublicKeys(flags.encryptTo)
   const identity = given.map((file) => resolve(file))
-  const words = splitFlags('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
+  const words = flagsOfRuns('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
   const notes = identity.map((file) =>
     `The job saves the path ${file}, and not the key. It fails while that file is missing.`
   )
@@ -190,7 +200,7 @@ export async function createBackupJob (
   context: Context<Values<typeof filterFlags>>,
   definitions: Flags
 ): Promise<number> {
-  const words = splitFlags('backup', definitions, context.flags)
+  const words = flagsOfRuns('backup', definitions, context.flags)
   const server = await serverFor(context)
   const { names, ...identity } = backupIdentity(context)
   return await create(context, server, { ...words, ...identity, operands: [identity.target, ...names] })
