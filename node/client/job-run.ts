@@ -32,12 +32,9 @@ export function jobRunOf (environment: Environment): JobRun | undefined {
 /** Returns true in a run of a job that nobody watches. */
 export const isUnattended = (job: JobRun | undefined): boolean => job?.isFirst === false
 
-/** The `keep-for` that the first run of a job gives to a name that has none, in ms. */
+/** The `keep-for` that the first run of a job gives to a name that has none, and no daily versions, in ms. */
 const defaultKeepFor = 30 * 86_400_000
 
-/** Returns that value for a job. A sync runs often, and must stay below the limit of versions. */
-export const keepForOf = ({ interval }: JobRun, isSync: boolean): number =>
-  isSync ? Math.min(defaultKeepFor, 720 * interval) : defaultKeepFor
-
+/** A sync runs often, and must not stop at the limit of versions, so its `keep-for` may always be thinned out. */
 export const jobOptions = (job: JobRun | undefined, isSync = false): PublishOptions =>
-  job === undefined ? {} : job.isFirst ? { defaultKeepFor: keepForOf(job, isSync) } : { unattended: true }
+  job === undefined ? {} : job.isFirst ? { defaultKeepFor, allowThinning: isSync } : { unattended: true }

@@ -6,6 +6,8 @@ export interface VersionSettings {
   readonly share: boolean
   readonly keep: number | undefined
   readonly keepFor: number | undefined
+  readonly keepDaily: number | undefined
+  readonly keepMonthly: number | undefined
   readonly copies: readonly [min: number, max: number] | undefined
   readonly allowHidden: readonly string[]
 }
@@ -19,6 +21,8 @@ export const publishOptionsOf = (given: VersionSettings, state: NameState | unde
   share: given.share,
   keep: given.keep,
   keepFor: given.keepFor === undefined ? undefined : Math.ceil(given.keepFor),
+  keepDaily: given.keepDaily,
+  keepMonthly: given.keepMonthly,
   hidden: given.allowHidden.length === 0 ? undefined : allowedHidden(given, state),
   replicationFactorMin: given.copies?.[0],
   replicationFactorMax: given.copies?.[1]

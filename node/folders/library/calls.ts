@@ -42,12 +42,15 @@ const isConfirmable = (kind: Decision['kind']): kind is Confirmable => confirmab
 /** Returns the options for `openFolder`, without those that only a publish has. */
 export function folderOptionsOf (options: SendFolderOptions, state: NameState | undefined): FolderOptions {
   const { share = false, allowHidden, exclude, ignoreFile, unexclude, encryptTo, confirm } = options
-  const { keep, keepFor, copies, excludeBase, allowPlaintext, preserveMode, preserveMtime, ofJob } = options
+  const { keep, keepFor, keepDaily, keepMonthly } = options
+  const { copies, excludeBase, allowPlaintext, preserveMode, preserveMtime, ofJob } = options
   const settings = {
     share,
     allowHidden: listOf(allowHidden),
     keep,
     keepFor,
+    keepDaily,
+    keepMonthly,
     copies: typeof copies === 'number' ? [copies, copies] as const : copies
   }
   return {

@@ -103,6 +103,8 @@ export interface SendFolderOptions extends FolderCallOptions {
   readonly keep?: number | undefined
   /** In ms. */
   readonly keepFor?: number | undefined
+  readonly keepDaily?: number | undefined
+  readonly keepMonthly?: number | undefined
   /** The number of copies, or its minimum and maximum. -1 means every machine. */
   readonly copies?: number | readonly [min: number, max: number] | undefined
   readonly allowHidden?: readonly string[] | undefined

@@ -43,7 +43,7 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
         return await names.publish(name, source, {
           ...options,
           metadata: { [ownerKey]: owner, [writerKey]: owner },
-          onLowerRetention: () => requireScope('unpin', 'lowering keep or keep-for')
+          onLowerRetention: () => requireScope('unpin', 'lowering keep, keep-for, keep-daily or keep-monthly')
         })
       } catch (error) {
         throw error instanceof HeadsChangedError && !hasScope(grant, 'read')

@@ -59,11 +59,13 @@ function bounded (source: NameSource): NameSource {
   return { kind: 'edit', entries, remove, move, restore }
 }
 
-function requireDefaults (
-  { keep = 1, keepFor = 0, hidden = [], replicationFactorMin = 0, replicationFactorMax = 0 }: PublishOptions
-): void {
-  if (keep !== 1 || keepFor !== 0 || hidden.length > 0 || replicationFactorMin !== 0 || replicationFactorMax !== 0) {
-    throw forbidden('an upload token cannot set keep, keep-for, hidden or the number of copies. Omit these options')
+function requireDefaults (options: PublishOptions): void {
+  const { keep = 1, keepFor, keepDaily, keepMonthly, hidden = [], replicationFactorMin, replicationFactorMax } = options
+  const amounts = [keep - 1, keepFor, keepDaily, keepMonthly, hidden.length, replicationFactorMin, replicationFactorMax]
+  if (amounts.some((amount = 0) => amount !== 0)) {
+    throw forbidden(
+      'an upload token cannot set keep, keep-for, keep-daily, keep-monthly, hidden or the number of copies. Omit these options'
+    )
   }
 }
 

@@ -5,7 +5,15 @@ import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
 import { lacksEncryption, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
-import type { Names, NameSource, NameState, PublishOptions, PublishResult } from '../../content/versions/names.ts'
+import { keepEverything, settingsOf } from '../../content/versions/history.ts'
+import type {
+  Names,
+  NameSource,
+  NameState,
+  NameVersion,
+  PublishOptions,
+  PublishResult
+} from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
@@ -92,6 +100,23 @@ export async function getName (
   )
 }
 
+/** Throws if the server has ignored `keepDaily` or `keepMonthly`, as those up to 0.7.0 do. */
+async function requireCalendar (
+  client: JsonClient,
+  version: NameVersion,
+  { keepDaily, keepMonthly, signal }: PublishOptions
+): Promise<void> {
+  if ((keepDaily ?? keepMonthly) === undefined || version.keepDaily !== undefined) return
+  if (!keepDaily && !keepMonthly && version.keepFor !== keepEverything) return
+  // A newer server returns such a version too, if it is current and nothing has changed.
+  if (settingsOf(await getName(client, version.name, { signal })).keepDaily !== undefined) return
+  throw new ApiError(
+    501,
+    'the content is published, but keep-daily and keep-monthly were ignored, because the server runs pinswarm 0.7.0 or earlier. Upgrade it',
+    { errorCode: 'unknown_method' }
+  )
+}
+
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
   return {
@@ -111,6 +136,9 @@ export function nameCalls (client: JsonClient): NameCalls {
         upload: isEncrypted ? encryptedPrefix + (kind ?? 'folder') : kind,
         name: parseName(name),
         'keep-for': options.keepFor,
+        'keep-daily': options.keepDaily,
+        'keep-monthly': options.keepMonthly,
+        'allow-thinning': options.allowThinning,
         'allow-fewer-copies': options.allowFewerCopies,
         'default-keep-for': options.defaultKeepFor,
         'refuse-shrink': options.refuseShrink,
@@ -152,7 +180,11 @@ export function nameCalls (client: JsonClient): NameCalls {
         })
       })
       const body = asObject(await valueOf(response, 409), 'response')
-      if (response.status !== 409) return decoded(namesApi.namePublish, body)
+      if (response.status !== 409) {
+        const result = decoded(namesApi.namePublish, body)
+        await requireCalendar(client, result.version, { ...options, signal })
+        return result
+      }
       if ('heads' in body) throw new HeadsChangedError(listOf(versionJson).decode(body['heads'], 'heads'))
       throw new ApiError(409, asText(body['message'], 'message'), { errorCode: parseErrorCode(body['error_code']) })
     },

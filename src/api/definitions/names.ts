@@ -72,13 +72,20 @@ export const namesApi = define({
       share: flag.about('make the version public. Required if the current version is shared'),
       keep: optional(whole()).about('the number of distinct contents to keep'),
       'keep-for': optional(whole()).about('how long to keep a replaced version, in ms'),
+      'keep-daily': optional(whole()).about(
+        'the number of days whose last version is kept, in UTC. It is 30 for a new name without `keep` and `keep-for`'
+      ),
+      'keep-monthly': optional(whole()).about('the number of months whose last version is kept, in UTC'),
       hidden: listParameter('/').about('the dotfiles that a shared version may contain, separated by slashes'),
       replaces: listParameter(',').about('the CIDs of the expected heads, separated by commas, or `none`'),
       request: optional(text).about('a random ID that makes a retry harmless'),
       attempt: optional(whole()).about('counts the attempts of one `request`, from 1. Such requests take turns'),
       'allow-fewer-copies': flag.about('succeed once one server has the content, and report `missing_copies`'),
       unattended: flag.about('refuse to create the name or to share a private one, as for a job'),
-      'default-keep-for': optional(whole()).about('the `keep-for` to set if that of the name is 0'),
+      'default-keep-for': optional(whole()).about(
+        'the `keep-for` to set if that of the name is 0. A name with daily versions gets at most a day'
+      ),
+      'allow-thinning': flag.about('let `default-keep-for` yield at 1,000 versions, even without daily versions'),
       merges: flag.about('set whether the version records that folders are merged into the name'),
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
       'preserve-mode': flag.about('store the modes of the uploaded entries'),
@@ -107,7 +114,7 @@ export const namesApi = define({
     failures: {
       400: 'invalid name, setting or body',
       409: 'the version was refused. With the code `heads_changed`, the field `heads` lists the actual heads',
-      429: 'the name has 1,000 versions',
+      429: 'the name has 1,000 versions, and none can be removed',
       500: 'the content could not be read or stored'
     }
   }),

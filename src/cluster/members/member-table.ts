@@ -33,7 +33,7 @@ const prefix = '/member/'
 /** A server that was seen for less than this many ms is probably a script with an embedded peer, and will not return. */
 const briefVisit = 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
-const saveInterval = 3_600_000
+export const saveInterval = 3_600_000
 
 export class MemberTable {
   readonly #components: Components

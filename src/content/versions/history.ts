@@ -1,9 +1,29 @@
 /** Orders the versions of a name, finds its conflicts, and decides what a new version inherits. */
 import { highest, isUnrelated, markOf, reaches } from './ancestry.ts'
-import type { AttributeSettings, NameHeads, NameSettings, NameState, NameVersion, VersionRecord } from './names.ts'
+import type {
+  AttributeSettings,
+  NameHeads,
+  NameSettings,
+  NameState,
+  NameVersion,
+  RetentionSettings,
+  VersionRecord
+} from './names.ts'
 
 export const defaultSettings: NameSettings = { keep: 10, keepFor: 0, hidden: ['.well-known'] }
 export const maxVersions = 1000
+export const day = 86_400_000
+
+/**
+ * The `keepFor` in the record of a version with daily or monthly retention. Servers up to 0.7.0 know neither, and so
+ * remove nothing. It is just below the longest period that they accept, so that their clients can send it back, and
+ * a user's "100 years" differs from it.
+ */
+export const keepEverything = 36_499 * day
+
+/** Returns the `keepFor` that servers up to 0.7.0 read, and copy to the versions that they write. */
+export const recordedKeepFor = ({ keepFor, keepDaily, keepMonthly }: RetentionSettings): number =>
+  keepDaily || keepMonthly ? keepEverything : keepFor
 
 export const newestFirst = (one: NameVersion, other: NameVersion): number =>
   other.number - one.number || Number(other.cid > one.cid) - Number(other.cid < one.cid)
@@ -21,18 +41,35 @@ export function stateOf (unordered: readonly NameVersion[]): NameState | undefin
 export const headsOf = (state: NameHeads | undefined): readonly NameVersion[] =>
   state === undefined ? [] : [state.current, ...state.conflicts]
 
+/** Returns the newest version that has the retention settings which servers up to 0.7.0 omit. */
+export const retentionSource = (versions: readonly NameVersion[]): NameVersion | undefined =>
+  versions.find(({ keepDaily }) => keepDaily !== undefined)
+
+/** Completes the settings of a head that lacks the newer fields. Its own `keepFor` counts only if a user has set it. */
+function retentionOf (head: RetentionSettings, source: RetentionSettings | undefined): RetentionSettings {
+  if (head.keepDaily !== undefined || source === undefined) return head
+  const isCopied = head.keepFor === keepEverything || head.keepFor === recordedKeepFor(source)
+  return { ...source, keep: head.keep, ...!isCopied && { keepFor: head.keepFor, allowsThinning: undefined } }
+}
+
 /**
- * Returns the settings in effect. If there are conflicts, the largest `keep` and `keepFor` of all heads apply. Servers up
- * to 0.6.0 omit the attribute settings, so each of those comes from the newest version that has it.
+ * Returns the settings in effect. If there are conflicts, the largest retention settings of all heads apply. Older
+ * servers omit some settings, so each of those comes from the newest version that has it.
  */
 export function settingsOf (state: NameHeads | NameState | undefined): NameSettings {
   if (state === undefined) return defaultSettings
-  const largest = (key: 'keep' | 'keepFor'): number => Math.max(...headsOf(state).map((head) => head[key]))
   const versions = 'versions' in state ? state.versions : headsOf(state)
+  const source = retentionSource(versions)
+  const heads = headsOf(state).map((head) => retentionOf(head, source))
+  const largest = (key: Exclude<keyof RetentionSettings, 'allowsThinning'>): number =>
+    Math.max(...heads.map((head) => head[key] ?? 0))
   const newest = (key: keyof AttributeSettings) => versions.find((version) => version[key] !== undefined)?.[key]
+  const isThinned = largest('keepFor') > 0 && heads.every((head) => head.keepFor === 0 || head.allowsThinning === true)
   return {
     keep: largest('keep'),
     keepFor: largest('keepFor'),
+    ...source && { keepDaily: largest('keepDaily'), keepMonthly: largest('keepMonthly') },
+    ...isThinned && { allowsThinning: true },
     hidden: state.current.hidden,
     storesMode: newest('storesMode'),
     storesMtime: newest('storesMtime')

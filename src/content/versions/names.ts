@@ -15,12 +15,30 @@ export interface AttributeSettings {
   readonly storesMtime?: boolean | undefined
 }
 
-/** The settings of a name. A new version inherits any setting that the publish request omits. */
-export interface NameSettings extends AttributeSettings {
+/**
+ * The settings that decide which versions stay. A version stays if any of them keeps it.
+ *
+ * A server up to 0.7.0 omits `keepDaily` and `keepMonthly` from the versions that it writes, and gives them a `keepFor` of
+ * 36,499 days if the name has either. The values of the newest version with `keepDaily` then apply.
+ */
+export interface RetentionSettings {
   /** The number of versions to keep. Versions with the same content count as one. @default 10 */
   readonly keep: number
   /** How long to keep a version after it was replaced, in ms, even if that exceeds `keep`. @default 0 */
   readonly keepFor: number
+  /**
+   * The number of days whose last version is kept, in UTC. Days without a version do not count.
+   * @default 30 if the name was created without `keep` and `keepFor`, and otherwise none
+   */
+  readonly keepDaily?: number | undefined
+  /** The same for months. @default none */
+  readonly keepMonthly?: number | undefined
+  /** True if a job has set `keepFor`, and a publish at the limit of versions may thin out that period. */
+  readonly allowsThinning?: boolean | undefined
+}
+
+/** The settings of a name. A new version inherits any setting that the publish request omits. */
+export interface NameSettings extends RetentionSettings, AttributeSettings {
   /** The names of the dotfiles and dot folders that a shared version may contain. @default ['.well-known'] */
   readonly hidden: readonly string[]
   /** Present if the files are encrypted. It is the SHA-256 hash, in hex, of the sorted age public keys. */
@@ -146,6 +164,13 @@ export interface PublishOptions extends AbortOptions {
   /** How long every version is kept after it was replaced, in ms. @default inherited */
   readonly keepFor?: number | undefined
   /**
+   * The number of days whose last version is kept, in UTC.
+   * @default inherited, or 30 for a new name without `keep` and `keepFor`
+   */
+  readonly keepDaily?: number | undefined
+  /** The number of months whose last version is kept, in UTC. @default inherited */
+  readonly keepMonthly?: number | undefined
+  /**
    * The dotfiles and dot folders that a shared version may contain. Replaces the list of the previous version.
    * `.well-known` is always included.
    * @default inherited
@@ -184,8 +209,14 @@ export interface PublishOptions extends AbortOptions {
    * @internal
    */
   readonly unattended?: boolean | undefined
-  /** The `keepFor` to set if the request has none, and that of the name is 0. @internal */
+  /**
+   * The `keepFor` to set if the request has none, and that of the name is 0. A name with daily versions gets at most a
+   * day, which may be thinned out.
+   * @internal
+   */
   readonly defaultKeepFor?: number | undefined
+  /** Lets `defaultKeepFor` be thinned out even if the name has no daily versions. @internal */
+  readonly allowThinning?: boolean | undefined
   /** The value for the version's `merges`. It alone does not create a version. @internal */
   readonly merges?: boolean | undefined
   /** Refuses content that is smaller than half of the current version. @default false */
@@ -226,7 +257,7 @@ export const minVersionBytes = 65_536
 export interface PublishRestrictions {
   /** Additional metadata for the pin. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
-  /** Called if the request lowers `keep` or `keepFor`. Throw from this callback to refuse the request. */
+  /** Called if the request lowers a retention setting. Throw from this callback to refuse the request. */
   readonly onLowerRetention?: (() => void) | undefined
   /** Called with the path of each entry of the resulting folder, and '' for the folder. Throw to refuse the request. */
   readonly onPath?: ((path: string) => void) | undefined

@@ -9,8 +9,8 @@ import type { Block } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
 import { writerKey } from '../../model/pin/versions.ts'
-import { maxVersions } from './history.ts'
-import type { Ancestry, AttributeSettings, NameVersion, VersionRecord } from './names.ts'
+import { maxVersions, recordedKeepFor } from './history.ts'
+import type { Ancestry, AttributeSettings, NameVersion, RetentionSettings, VersionRecord } from './names.ts'
 import { isRecipientsHash, isValidName, recordKey, versionPrefix } from './syntax.ts'
 
 /** Encrypted versions have a format of their own, so that releases up to 0.6.0 do not add plaintext to their names. */
@@ -49,8 +49,19 @@ export const encodeRecord = (
 ): string => {
   const { ancestry, merges, rolledBack, recipientsHash } = optional
   const format = recipientsHash === undefined ? plainFormat : encryptedFormat
-  const fields = { format, name, content, size, author, number, time, seen, request, keep, keepFor, hidden }
-  return JSON.stringify({ ...fields, ...attributeSettingsIn(optional), recipientsHash, ancestry, merges, rolledBack })
+  const fields = { format, name, content, size, author, number, time, seen, request, keep }
+  const { keepDaily: daily, keepMonthly: monthly = 0, allowsThinning } = optional
+  return JSON.stringify({
+    ...fields,
+    keepFor: recordedKeepFor({ ...optional, keep, keepFor }),
+    hidden,
+    ...attributeSettingsIn(optional),
+    recipientsHash,
+    ancestry,
+    merges,
+    rolledBack,
+    ...daily !== undefined && { retention: { keepFor, daily, monthly, thins: allowsThinning || undefined } }
+  })
 }
 
 const blockOf = (codec: number, bytes: Uint8Array): Block => ({
@@ -92,6 +103,13 @@ function ancestryIn (
     ...fields['merges'] === true && { merges: true },
     ...isCount(fields['rolledBack']) && { rolledBack: fields['rolledBack'] }
   }
+}
+
+/** Returns the real retention settings. If they are invalid, the record's own `keepFor` applies, as it does in 0.7.0. */
+function retentionIn (fields: Readonly<Record<string, unknown>>): Partial<RetentionSettings> {
+  const { keepFor, daily, monthly, thins }: Readonly<Record<string, unknown>> = { ...fields['retention'] as object }
+  if (!isCount(keepFor) || !isCount(daily, maxVersions) || !isCount(monthly, maxVersions)) return {}
+  return { keepFor, keepDaily: daily, keepMonthly: monthly, ...thins === true && { allowsThinning: true } }
 }
 
 function fieldsOf ({ name, metadata }: VersionPin): Readonly<Record<string, unknown>> | undefined {
@@ -173,7 +191,9 @@ function validRecord (pin: VersionPin, text: string): VersionRecord | undefined 
   const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }
   try {
     const isOwn = versionBlocks(text, record).root.cid.toString() === pin.cid.toString()
-    return isOwn ? { ...record, ...attributeSettingsIn(fields), ...encryption, ...ancestryIn(fields) } : undefined
+    return isOwn
+      ? { ...record, ...attributeSettingsIn(fields), ...encryption, ...ancestryIn(fields), ...retentionIn(fields) }
+      : undefined
   } catch {
     return undefined
   }

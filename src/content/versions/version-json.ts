@@ -33,6 +33,11 @@ const fields = {
   request: text,
   keep: integer,
   keepFor: int64.about('in ms'),
+  keepDaily: optional(integer).about(
+    'the number of days whose last version is kept. If it is absent, the newest version that has it applies'
+  ),
+  keepMonthly: optional(integer).about('the number of months whose last version is kept'),
+  allowsThinning: optional(boolean).about('true if `keep_for` is the default of a job, and yields at 1,000 versions'),
   hidden: listOf(text),
   storesMode: optional(boolean).about('true if uploads to the name should store modes'),
   storesMtime: optional(boolean).about('true if uploads to the name should store modification times'),

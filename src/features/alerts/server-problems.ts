@@ -128,6 +128,7 @@ function spaceProblem ({ name, isSelf = false, space }: ServerFacts, predicate: 
     advice: sentences(
       space !== undefined && space.free > 0 && `It can store only ${formatBytes(space.free)} more.`,
       `Raise its storage limit${isSelf ? '' : ' on that machine'}, free disk space, or remove files.`,
+      'To keep fewer old versions of a name, lower --keep-daily with "pinswarm name set".',
       !hasBin && 'Removed files take up space until you run "pinswarm ipfs gc --local" on it.',
       !hasBin && 'The limit of kubo is Datastore.StorageMax.'
     ),

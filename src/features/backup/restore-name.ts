@@ -4,7 +4,7 @@
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
-import { headsOf, newestFirst, stateOf } from '../../content/versions/history.ts'
+import { headsOf, keepEverything, newestFirst, settingsOf, stateOf } from '../../content/versions/history.ts'
 import type { NameState, NameVersion } from '../../content/versions/names.ts'
 import { isEncrypted } from '../../content/versions/recipients.ts'
 import { hasUnknownFormat, versionOf } from '../../content/versions/record.ts'
@@ -55,8 +55,10 @@ const removedSoon = (state: NameState, now: number): ReadonlySet<NameVersion> =>
  */
 function displaces (before: NameState, after: NameState): boolean {
   const [heads, doomed] = [headsOf(after), removedEventually(before)]
-  return after.current !== before.current || before.conflicts.some((conflict) => !heads.includes(conflict))
-    || [...removedEventually(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
+  if (after.current !== before.current || before.conflicts.some((conflict) => !heads.includes(conflict))) return true
+  // The name keeps everything until the version with its real settings is back.
+  return settingsOf(before).keepFor !== keepEverything
+    && [...removedEventually(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
 }
 
 /**

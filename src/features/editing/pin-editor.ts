@@ -45,7 +45,8 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const journal = unpinJournal(components)
   const pruner = new VersionPruner(peer, keepsVersion)
   const quotas = new UploadQuotas(peer)
-  const names = upload && nameService({ ...peer, upload }, quotas, completeUnshare)
+  const makeRoom = pruner.makeRoom.bind(pruner)
+  const names = upload && nameService({ ...peer, upload, makeRoom }, quotas, completeUnshare)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
 

@@ -1,6 +1,6 @@
 /**
  * Unpins the versions that the retention settings no longer protect, once the holders have confirmed that they store
- * the versions that replace them.
+ * the versions that replace them. Also thins out a name that has reached the limit of versions.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -14,12 +14,19 @@ import { clockLead } from '../../cluster/members/clock-skew.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { isOnline, onlineServers } from '../../cluster/members/peer-profile.ts'
 import { catchUp } from '../../cluster/pins/bulk.ts'
-import { headsOf } from '../../content/versions/history.ts'
-import type { NameState, NameVersion } from '../../content/versions/names.ts'
+import { headsOf, maxVersions, settingsOf } from '../../content/versions/history.ts'
+import type { NameState, NameVersion, RetentionSettings } from '../../content/versions/names.ts'
 import { readName, readNames } from '../../content/versions/reader.ts'
-import { type Expendable, expendableVersions } from '../../content/versions/retention.ts'
+import {
+  closestVersions,
+  type Expendable,
+  expendableVersions,
+  type RetentionTimes,
+  thinnableVersions
+} from '../../content/versions/retention.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 import { ClockJumps } from './clock-jumps.ts'
+import { isLower, keepingOptions, tooManyVersions } from './retention-rules.ts'
 import { type Spare, SpareVersions } from './spare-versions.ts'
 
 interface Decision {
@@ -29,14 +36,26 @@ interface Decision {
   readonly reason?: string | undefined
 }
 
+/** A publish thins a name down to this many versions, so that the holders are not queried for each publish. */
+const thinnedVersions = maxVersions - 50
+/** The limit for a change of settings, and for a name whose removable versions a silent holder may need. */
+const hardLimit = maxVersions + 500
+
 const listOf = (peers: readonly PeerId[]): string => [...new Set(peers.map(String))].slice(0, 3).join(', ')
 
-function shortageReason (copies: number, needed: number, full: readonly PeerId[], spares: readonly Spare[]): string {
+function shortageReason (
+  copies: number,
+  needed: number,
+  full: readonly PeerId[],
+  spares: readonly Spare[],
+  settings: RetentionSettings
+): string {
   const silent = spares.filter(({ isKnown }) => !isKnown).map(({ holder }) => holder)
   return `They are kept as a spare copy. The version that replaces them has ${copies} of ${needed} copies, because it `
     + `does not fit on ${listOf(full)}. `
     + (silent.length === 0 ? '' : `It is also unknown which versions are stored on ${listOf(silent)}. `)
-    + 'Add another machine, or make space there: free disk space, or run "pinswarm settings set storage-limit=SIZE"'
+    + 'Add another machine, or make space there: free disk space, or run "pinswarm settings set storage-limit=SIZE". '
+    + `To keep fewer versions, lower ${keepingOptions(settings)} with "pinswarm name set"`
 }
 
 export class VersionPruner {
@@ -100,21 +119,89 @@ export class VersionPruner {
     }
   }
 
-  /** Updates `#replacedAt` for the versions of a name, and returns the versions that may be removed. */
+  /**
+   * Makes room for a version with the `wanted` content and settings, or throws if the name has none. The name must be
+   * locked.
+   */
+  async makeRoom (
+    state: NameState,
+    wanted: RetentionSettings & Pick<NameVersion, 'content'>,
+    abort: AbortOptions
+  ): Promise<void> {
+    const count = state.versions.length
+    // Lower settings are the remedy for a full name. They apply once they are stored.
+    if (count < maxVersions || isLower(wanted, settingsOf(state))) return
+    const { removed, obstacle } = await this.#thin(state, wanted, abort)
+    const mayExceed = obstacle !== undefined || wanted.content === state.current.content
+    if (count - removed >= (mayExceed ? hardLimit : maxVersions)) throw tooManyVersions(state, obstacle)
+  }
+
+  /**
+   * Removes some versions that only the grace period or the default of a job keeps. Unlike `#prune`, it needs no minimum
+   * of copies, so that it also works while a holder is away. Each holder keeps its newest complete version instead.
+   */
+  async #thin (
+    state: NameState,
+    settings: RetentionSettings,
+    abort: AbortOptions
+  ): Promise<{ readonly removed: number, readonly obstacle?: string | undefined }> {
+    const { consensus: { log: pinLog }, freshness, log } = this.#components
+    const times = this.#timesOf(state)
+    const thinnable = thinnableVersions(state, times, settings).filter(({ version }) => !this.#keeps(version.cid))
+    if (thinnable.length === 0) return { removed: 0 }
+    const objection = await freshness.objection('revise', abort)
+    if (objection !== undefined) return { removed: 0, obstacle: `none can be removed, because ${objection}` }
+    // A duplicate may be a holder's only complete version with a content that `keep` protects.
+    const contents = new Set(thinnable.flatMap(({ duplicateOf }) => duplicateOf?.content ?? []))
+    const spares = await this.#spares.newestComplete(await this.#pinsOf(state.versions, abort), contents, abort)
+    const needed = new Set(spares.map(({ cid }) => cid))
+    const candidates = new Set(thinnable.map(({ version }) => version).filter(({ cid }) => !needed.has(cid)))
+    const excess = state.versions.length - thinnedVersions
+    const due = expendableVersions(state, times, settings).map(({ version }) => version)
+      .filter((version) => candidates.delete(version)).slice(0, excess)
+    let removed = 0
+    for (const { cid } of [...due, ...closestVersions(state, candidates, excess - due.length)]) {
+      // The checks can take a long time, in which a version may have got a link, or its replacement been removed.
+      if (this.#keeps(cid) || !await pinLog.pinset.has(CID.parse(state.current.cid), abort)) continue
+      await pinLog.delete(CID.parse(cid), abort)
+      removed++
+    }
+    if (removed > 0) log.info(`thinned out ${plural(removed, 'version')} of ${JSON.stringify(state.name)}`)
+    const silent = spares.filter(({ isKnown }) => !isKnown).map(({ holder }) => holder)
+    const obstacle = silent.length === 0 ? undefined : this.#withNames(
+      `it is unknown which of them are stored on ${listOf(silent)}. For the remedy, run "pinswarm status"`
+    )
+    return { removed, obstacle }
+  }
+
   #expendable (state: NameState): readonly Expendable[] {
+    return expendableVersions(state, this.#timesOf(state)).filter(({ version }) => !this.#keeps(version.cid))
+  }
+
+  /** Updates `#replacedAt` for the versions of a name, and returns the times by which to judge them. */
+  #timesOf (state: NameState): RetentionTimes {
     const { clock, options, isClockReliable } = this.#components
     const [time, heads] = [monotonicTime(clock), new Set(headsOf(state))]
     for (const version of state.versions) {
       if (heads.has(version)) this.#replacedAt.delete(version.cid)
       else if (!this.#replacedAt.has(version.cid)) this.#replacedAt.set(version.cid, time)
     }
-    return expendableVersions(state, {
+    return {
       now: isClockReliable() && this.#jumps.isSteady
         ? clock.now() - (clockLead(this.#components) ?? Infinity)
         : -Infinity,
       replacedFor: ({ cid }) => time - (this.#replacedAt.get(cid) ?? time),
       delay: options.replicationGracePeriod
-    }).filter(({ version }) => !this.#keeps(version.cid))
+    }
+  }
+
+  async #pinsOf (versions: readonly NameVersion[], abort: AbortOptions): Promise<readonly Pin[]> {
+    const pins: Pin[] = []
+    for (const { cid } of versions) {
+      const pin = await this.#components.consensus.log.pinset.get(CID.parse(cid), abort)
+      if (pin !== undefined) pins.push(pin)
+    }
+    return pins
   }
 
   /** Reads the current state of a name, and returns its versions and those of them that may be removed. */
@@ -140,7 +227,7 @@ export class VersionPruner {
       const versions = state.versions.filter(({ content }) => newer === state.current || content === newer.content)
       const due = new Set(versions.map(({ cid }) => cid).filter((cid) => removable.has(cid)))
       if (due.size === 0) continue
-      const { kept, reason } = await this.#check(newer, versions, due, abort)
+      const { kept, reason } = await this.#check(newer, versions, due, settingsOf(state), abort)
       for (const cid of kept) removable.delete(cid)
       reliedOn.push(newer.cid, ...kept)
       blocker ??= reason
@@ -165,14 +252,11 @@ export class VersionPruner {
     newer: NameVersion,
     versions: readonly NameVersion[],
     due: ReadonlySet<string>,
+    settings: RetentionSettings,
     abort: AbortOptions
   ): Promise<Decision> {
-    const { consensus: { log: { pinset } }, clock, log, minimumOfAll } = this.#components
-    const pins: Pin[] = []
-    for (const { cid } of versions) {
-      const pin = await pinset.get(CID.parse(cid), abort)
-      if (pin !== undefined) pins.push(pin)
-    }
+    const { clock, log, minimumOfAll } = this.#components
+    const pins = await this.#pinsOf(versions, abort)
     const wanted = pins.find(({ cid }) => cid.toString() === newer.cid)
     if (wanted === undefined) return { kept: [...due], reason: 'The version that replaces them was removed' }
     const holders = this.#holders
@@ -213,7 +297,9 @@ export class VersionPruner {
     const overdue = spares.filter(({ cid }) => due.has(cid))
     return {
       kept: spares.map(({ cid }) => cid),
-      reason: overdue.length === 0 ? undefined : this.#withNames(shortageReason(confirmed, needed, full, overdue))
+      reason: overdue.length === 0
+        ? undefined
+        : this.#withNames(shortageReason(confirmed, needed, full, overdue, settings))
     }
   }
 

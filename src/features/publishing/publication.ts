@@ -35,12 +35,14 @@ import { isHeld } from './current-holders.ts'
 import { EarlierContent } from './earlier-content.ts'
 import type { EncryptedContentCheck } from './encrypted-content.ts'
 import { importFolder, importSingleFile } from './import-content.ts'
-import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
+import type { VersionPruner } from './pruner.ts'
+import { checkShrink, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
 import { abortableEntries, blockReader, copyDag, openPath } from './sources.ts'
 
 export interface PublicationComponents extends EditorContext {
   readonly upload: () => PeerAdderComponents
+  readonly makeRoom: VersionPruner['makeRoom']
 }
 
 export interface PublicationRequest extends PublishOptions, PublishRestrictions {
@@ -198,7 +200,8 @@ export class Publication {
       if (isUnchanged(state, wanted) && await this.#reuse(state.current)) {
         return { version: state.current, changed: false }
       }
-      checkLimits(state, stored.size, request)
+      checkShrink(state, stored.size, request)
+      await this.#components.makeRoom(state, wanted, { signal: request.signal })
     }
     // Without a setting, clients would take an attribute of imported content for a sign that the name stores it.
     const unlessAbsent = (attribute: number | undefined) => attribute === undefined ? undefined : false

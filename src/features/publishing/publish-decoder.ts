@@ -22,7 +22,17 @@ import { fewerCopiesFlag } from './publish-encoder.ts'
 
 const optionFields = {
   ...fieldsOf(
-    ['keep', 'keepFor', 'attempt', 'maxSize', 'size', 'replicationFactorMin', 'replicationFactorMax'],
+    [
+      'keep',
+      'keepFor',
+      'keepDaily',
+      'keepMonthly',
+      'attempt',
+      'maxSize',
+      'size',
+      'replicationFactorMin',
+      'replicationFactorMax'
+    ],
     optional(integer)
   ),
   ...fieldsOf(['hidden', 'replaces'], optional(listOf(text))),
@@ -32,7 +42,10 @@ const optionFields = {
   ),
   ...fieldsOf(['request', 'recipientsHash'], optional(text))
 } satisfies Record<
-  Exclude<keyof PublishOptions, 'signal' | 'allowFewerCopies' | 'unattended' | 'defaultKeepFor' | 'merges'>,
+  Exclude<
+    keyof PublishOptions,
+    'signal' | 'allowFewerCopies' | 'unattended' | 'defaultKeepFor' | 'allowThinning' | 'merges'
+  >,
   AnyCodec
 >
 

@@ -1,10 +1,19 @@
 /** The rules that a publish must satisfy, given the state of its name. */
+import { systemClock } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import { defaultSettings, headsOf, maxVersions, settingsOf } from '../../content/versions/history.ts'
-import type { NameSettings, NameState, PublishOptions, PublishRestrictions } from '../../content/versions/names.ts'
+import type {
+  NameSettings,
+  NameState,
+  NameVersion,
+  PublishOptions,
+  PublishRestrictions
+} from '../../content/versions/names.ts'
 import { HeadsChangedError } from '../../content/versions/names.ts'
+import { thinnableVersions } from '../../content/versions/retention.ts'
 import { isRecipientsHash } from '../../content/versions/syntax.ts'
+import { isLower, isSameRetention, retentionFor, tooManyVersions } from './retention-rules.ts'
 import { invalidRequest } from './sources.ts'
 
 const century = 100 * 365 * 86_400_000
@@ -23,6 +32,11 @@ export function validateOptions (options: PublishOptions): void {
   // retention would remove none.
   if (!isBetween(keep, 1, maxVersions - 1)) throw invalidRequest('keep', `must be from 1 to ${maxVersions - 1}`)
   if (!isBetween(keepFor, 0, century)) throw invalidRequest('keep-for', 'must be whole milliseconds, up to 100 years')
+  for (
+    const [option, count = 0] of [['keep-daily', options.keepDaily], ['keep-monthly', options.keepMonthly]] as const
+  ) {
+    if (!isBetween(count, 0, maxVersions - 2)) throw invalidRequest(option, `must be from 0 to ${maxVersions - 2}`)
+  }
   if (hidden.length > maxHidden || !hidden.every((name) => /^\.[^/\p{Cc}\p{Cs}]{1,254}$/u.test(name))) {
     throw invalidRequest('hidden', `must be at most ${maxHidden} file names that start with a dot, without folders`)
   }
@@ -84,12 +98,11 @@ export function settingsFor (
     )
   }
   const inherited = settingsOf(state)
-  const { keep = inherited.keep, hidden = inherited.hidden } = options
-  const keepFor = options.keepFor ?? (inherited.keepFor || (options.defaultKeepFor ?? 0))
-  if (state !== undefined && (keep < inherited.keep || keepFor < inherited.keepFor)) options.onLowerRetention?.()
-  const { storesMode = inherited.storesMode, storesMtime = inherited.storesMtime } = options
+  const retention = retentionFor(state, options)
+  if (state !== undefined && isLower(retention, inherited)) options.onLowerRetention?.()
+  const { hidden = inherited.hidden, storesMode = inherited.storesMode, storesMtime = inherited.storesMtime } = options
   const allowed = [...new Set([...defaultSettings.hidden, ...hidden])].sort()
-  return { keep, keepFor, hidden: allowed, storesMode, storesMtime, recipientsHash }
+  return { ...retention, hidden: allowed, storesMode, storesMtime, recipientsHash }
 }
 
 /** Returns true if the name has no conflicts, and its current version has the wanted content, settings and sharing. */
@@ -98,13 +111,12 @@ export const isUnchanged = (
   wanted: NameSettings & { readonly content: string, readonly shared: boolean }
 ): boolean =>
   state.conflicts.length === 0 && sameItems(state.current.hidden, wanted.hidden)
-  && (['content', 'shared', 'keep', 'keepFor', 'recipientsHash'] as const).every((key) =>
-    state.current[key] === wanted[key]
-  )
+  && (['content', 'shared', 'recipientsHash'] as const).every((key) => state.current[key] === wanted[key])
+  && isSameRetention(settingsOf(state), wanted)
   && (['storesMode', 'storesMtime'] as const).every((key) => settingsOf(state)[key] === wanted[key])
 
-/** Throws if the name has reached `maxVersions`, or if `refuseShrink` is set and `size` is too small. */
-export function checkLimits ({ name, current, versions }: NameState, size: number, options: PublishOptions): void {
+/** Throws if `refuseShrink` is set and `size` is too small. */
+export function checkShrink ({ current }: NameState, size: number, options: PublishOptions): void {
   if (options.refuseShrink === true && size * 2 < current.size) {
     throw new CodedError(
       `the content has ${size} bytes, which is less than half of the ${current.size} bytes of the current version. Check that the source is complete and mounted, or ${
@@ -113,12 +125,17 @@ export function checkLimits ({ name, current, versions }: NameState, size: numbe
       { errorCode: 'content_shrunk' }
     )
   }
-  if (versions.length >= maxVersions) {
-    throw new CodedError(
-      `${
-        JSON.stringify(name)
-      } has reached the limit of ${maxVersions} versions. A replaced version stays for at least an hour by default. Publish less often, or remove some versions and lower keep-for`,
-      { errorCode: 'too_many_versions' }
-    )
+}
+
+/** Lets a client find out before an upload whether the server would refuse new content of this size. */
+export function checkLimits (state: NameState, size: number, options: PublishOptions): void {
+  checkShrink(state, size, options)
+  if (state.versions.length < maxVersions) return
+  const wanted = retentionFor(state, options)
+  // Only the server knows how long it has seen each version as replaced. Assume the longest possible time.
+  const now = systemClock.now()
+  const times = { now, replacedFor: ({ time, number }: NameVersion) => Math.max(0, now - (time ?? number)) }
+  if (!isLower(wanted, settingsOf(state)) && thinnableVersions(state, times, wanted).length === 0) {
+    throw tooManyVersions(state)
   }
 }

@@ -12,9 +12,13 @@ import type { HolderStatus } from '../../cluster/holders/holder-status.ts'
 import { awaitConfirmation, type Holders } from '../../cluster/holders/holders.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { ipfsNodeOf } from '../../cluster/members/ipfs-nodes.ts'
+import { saveInterval } from '../../cluster/members/member-table.ts'
 import { isOnline } from '../../cluster/members/peer-profile.ts'
-import { storedSizeOf } from '../../content/versions/record.ts'
+import { dateOf } from '../../content/versions/calendar.ts'
+import type { NameVersion } from '../../content/versions/names.ts'
+import { storedSizeOf, versionOf } from '../../content/versions/record.ts'
 import { isAllocatedTo, type Pin } from '../../model/pin/pin.ts'
+import type { TrackerStatus } from '../../model/pin/status.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 
 export interface Shortage {
@@ -44,6 +48,10 @@ interface Holder {
 
 const concurrentRequests = 16
 const maxRemembered = 10_000
+/** All versions may share a missing block, and a publish cannot wait for a check of each. */
+const maxFailedChecks = 3
+/** The statuses that show that a holder has not completed a version. An error does not show that. */
+const incomplete: readonly TrackerStatus[] = ['pin_queued', 'pinning', 'unpinned', 'remote']
 
 export class SpareVersions {
   readonly #components: EditorContext
@@ -64,10 +72,8 @@ export class SpareVersions {
    * is cheap, but the result must not be used to remove a version.
    */
   async find (shortage: Shortage, checksBlocks: boolean, abort: AbortOptions): Promise<readonly Spare[]> {
-    const { monitor, clock } = this.#components
+    const { monitor } = this.#components
     const holders = await this.#holdersOf(shortage.versions, abort)
-    const hasBlocks = async (peer: PeerId, { cid }: Pin): Promise<boolean> =>
-      (await awaitConfirmation({ holders: this.#holders, clock }, cid, [peer], { ...abort, hash: false })).isEnough
     const spares: Spare[] = []
     /** The IPFS nodes that have a complete version which is newer than the remaining ones. */
     const covered = new Set<string>()
@@ -80,12 +86,62 @@ export class SpareVersions {
         if (!isAllocatedTo(version, peer) || status?.outOfSpace === true || covered.has(node)) continue
         const isPinned = status?.status === 'pinned'
         if (isPinned && await this.#canExchange(holder, version, shortage, abort)) continue
-        const isKnown = isPinned && (!checksBlocks || await hasBlocks(peer, version))
+        const isKnown = isPinned && (!checksBlocks || await this.#hasBlocks(peer, version, abort))
         spares.push({ cid, holder: peer, isKnown })
         if (isKnown) covered.add(node)
       }
     }
     return spares
+  }
+
+  /**
+   * Returns the versions that are or may be a holder's newest complete one: among all of `pins`, which are newest first,
+   * and among those with each of `contents`.
+   */
+  async newestComplete (
+    pins: readonly Pin[],
+    contents: ReadonlySet<string>,
+    abort: AbortOptions
+  ): Promise<readonly Spare[]> {
+    const spares: Spare[] = []
+    const members = this.#components.members()
+    await forEachConcurrently(await this.#holdersOf(pins, abort), concurrentRequests, async ({ peer, statuses }) => {
+      const lastSeen = members.find(({ id }) => id.equals(peer))?.lastSeen ?? Infinity
+      const missing = new Set(contents)
+      let [hasAny, failures] = [false, 0]
+      for (const pin of pins) {
+        const version = versionOf(pin)
+        if (version === undefined || !isAllocatedTo(pin, peer) || (hasAny && !missing.has(version.content))) continue
+        const status = statuses.get(version.cid)
+        const isLacking = status === undefined
+          ? this.#isWrittenAfter(version, lastSeen)
+          : status.outOfSpace || incomplete.includes(status.status)
+        if (isLacking) continue
+        const isChecked = status?.status === 'pinned' && failures < maxFailedChecks
+        const isKnown = isChecked && await this.#hasBlocks(peer, pin, abort)
+        if (isChecked && !isKnown) failures++
+        spares.push({ cid: version.cid, holder: peer, isKnown })
+        if (isKnown) missing.delete(version.content)
+        hasAny ||= isKnown
+      }
+    })
+    return spares
+  }
+
+  /**
+   * Returns true if this server wrote a version after a holder was last seen. The versions of other servers never count,
+   * because this one may have been stopped while they reached the holder.
+   */
+  #isWrittenAfter (version: NameVersion, lastSeen: number): boolean {
+    const { self, clock } = this.#components
+    // After a crash, `lastSeen` is as old as its last save. A date in the future comes from a wrong clock.
+    return version.author === self.toString() && dateOf(version) > lastSeen + saveInterval
+      && dateOf(version) <= clock.now()
+  }
+
+  async #hasBlocks (peer: PeerId, { cid }: Pin, abort: AbortOptions): Promise<boolean> {
+    const components = { holders: this.#holders, clock: this.#components.clock }
+    return (await awaitConfirmation(components, cid, [peer], { ...abort, hash: false })).isEnough
   }
 
   /** Returns the servers to which any of the versions is allocated, including those that are offline. */

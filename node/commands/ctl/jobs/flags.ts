@@ -61,6 +61,8 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     // The name or the folder remembers these. If a job repeated them, it would undo a later change.
     keep: 'first',
     keepFor: 'first',
+    keepDaily: 'first',
+    keepMonthly: 'first',
     copies: 'first',
     allowHidden: 'first',
     preserveMode: 'first',
@@ -88,6 +90,8 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     ...firstOnly(
       'keep',
       'keepFor',
+      'keepDaily',
+      'keepMonthly',
       'copies',
       'allowHidden',
       'preserveMode',

@@ -66,13 +66,16 @@ export const set = command({
     'Publishes the current content again with new settings. Later versions inherit them, except for --share.',
   examples: [
     ['name set photos --keep 30', 'keep 30 versions'],
+    ['name set photos --keep-daily 60 --keep-monthly 12', 'keep a version for each of 60 days and 12 months'],
     ['name set photos --copies 3', 'keep three copies of this and later versions']
   ],
   flags: { ...versionFlags, denyHidden: repeated('name', 'undo --allow-hidden for this name; can be repeated') },
   run: async (context) => {
     const { args: [name], flags } = context
-    const { keep, keepFor, copies, share, allowHidden, denyHidden } = flags
-    if ((keep ?? keepFor ?? copies ?? allowHidden[0] ?? denyHidden[0]) === undefined && !share) {
+    const { keep, keepFor, keepDaily, keepMonthly, copies, share, allowHidden, denyHidden } = flags
+    if (
+      (keep ?? keepFor ?? keepDaily ?? keepMonthly ?? copies ?? allowHidden[0] ?? denyHidden[0]) === undefined && !share
+    ) {
       throw new UsageError('give a setting to change, as in: name set photos --keep 30')
     }
     const state = await requireName(context, name)

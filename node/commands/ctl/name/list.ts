@@ -6,7 +6,8 @@ import { toArray } from '../../../../src/base/async/to-array.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { headsOf, settingsOf } from '../../../../src/content/versions/history.ts'
+import { calendarText } from '../../../../src/content/versions/calendar.ts'
+import { day, headsOf, maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
 import { hasMixedKeys } from '../../../../src/content/versions/recipients.ts'
 import { sameContentId } from '../../../../src/content/versions/version-ids.ts'
@@ -19,8 +20,6 @@ import { requireName } from '../lookup/requests.ts'
 import { prettyJson } from '../output.ts'
 import { findPath, logPath } from './path-log.ts'
 import { printLog, type VersionRow } from './version-table.ts'
-
-const day = 86_400_000
 
 const privateNote =
   'A private name is not public, but every member of the cluster can read it, unless it is encrypted.\n'
@@ -81,10 +80,16 @@ function versionRow (state: NameState, version: NameVersion, all: readonly NameV
 }
 
 function settingsText (state: NameState): string {
-  const { keep, keepFor, hidden, storesMode, storesMtime } = settingsOf(state)
+  const settings = settingsOf(state)
+  const { keep, keepFor, allowsThinning, hidden, storesMode, storesMtime } = settings
+  const calendar = calendarText(settings)
   const stored = [storesMode && 'permissions', storesMtime && 'modification times'].filter(Boolean).join(' and ')
   const period = keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
   return `Keeps ${plural(keep, 'version')}${keepFor === 0 ? '' : `, and each for ${period} after it is replaced`}.\n`
+    + (calendar === undefined ? '' : `${calendar}\n`)
+    + (allowsThinning === true
+      ? `At ${formatCount(maxVersions)} versions, a publish thins out the ones that are kept for ${period}.\n`
+      : '')
     + 'Versions beyond that, and duplicates, are removed after a delay, by default an hour.\n'
     + (state.versions.length > keep
       ? 'A version also stays while it has a private link, or is the last one that\nfits on a full machine.\n'

@@ -11,6 +11,12 @@ export const versionFlags = {
   share: toggle('make the new version public; required if the current version is shared'),
   keep: ifGiven(integer('how many versions with different content to keep (default: as before, or 10)')),
   keepFor: ifGiven(duration('also keep each version for this long after it is replaced, such as 90d')),
+  keepDaily: ifGiven(
+    integer(
+      'also keep the last version of this many days, in UTC (default: as before, or 30 for a new name without --keep and --keep-for)'
+    )
+  ),
+  keepMonthly: ifGiven(integer('also keep the last version of this many months, in UTC')),
   copies: copiesFlag('copies to keep'),
   allowHidden: repeated('name', 'allow dotfiles and dot folders with this name in shared versions; can be repeated'),
   wait: toggle('wait until the name is safe; exits with 4 if no online machine can take a missing copy'),

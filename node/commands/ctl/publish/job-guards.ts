@@ -3,16 +3,16 @@ import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
+import { day, maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState } from '../../../../src/content/versions/names.ts'
-import { keepForOf } from '../../../client/job-run.ts'
+import { retentionFor } from '../../../../src/features/publishing/retention-rules.ts'
+import { jobOptions } from '../../../client/job-run.ts'
 import { isShortUpload } from '../../../client/send-version.ts'
+import { publishOptionsOf } from '../../../client/version-options.ts'
 import { leftOutMessage } from '../../../features/jobs/job.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 import type { VersionFlags } from './flags.ts'
-
-const [hour, day] = [3_600_000, 86_400_000]
 
 type Context = CtlContext & { readonly flags: VersionFlags }
 
@@ -24,8 +24,6 @@ export function requireSource ({ job }: CtlContext, source: string): void {
   )
 }
 
-const spanOf = (ms: number): string => ms % day === 0 ? plural(ms / day, 'day') : plural(Math.floor(ms / hour), 'hour')
-
 /** Says how the first run has changed `keep-for`, and warns if that setting does not suit the interval. */
 export function explainRetention (
   { job, flags, err, program }: Context,
@@ -35,18 +33,21 @@ export function explainRetention (
 ): void {
   if (job?.isFirst !== true) return
   const inherited = settingsOf(before).keepFor
-  const keepFor = flags.keepFor ?? (inherited || keepForOf(job, isSync))
+  const options = { ...publishOptionsOf(flags, before), ...jobOptions(job, isSync) }
+  const { keepFor, keepDaily, allowsThinning } = retentionFor(before, options)
   const change = `${program} name set ${quoted(name)} --keep-for DURATION${flags.share ? ' --share' : ''}`
   const print = (line: string): void => err(`${printable(line)}\n`)
   if (flags.keepFor === undefined && inherited === 0) {
     print(
       `${name} now keeps each version for ${
-        spanOf(keepFor)
+        plural(keepFor / day, 'day')
       }, so that frequent runs do not push out its history. To change that, run: ${change}`
     )
   }
-  if (keepFor === 0) print(`warning: with --keep-for 0, frequent runs can push out the history of ${name}`)
-  if (keepFor / job.interval >= maxVersions - 1) {
+  if (keepFor === 0 && !keepDaily) {
+    print(`warning: with --keep-for 0, frequent runs can push out the history of ${name}`)
+  }
+  if (allowsThinning !== true && keepFor / job.interval >= maxVersions - 1) {
     print(
       `warning: if every run finds a change, ${name} reaches the limit of ${
         formatCount(maxVersions)

@@ -115,7 +115,7 @@ export const publish = command({
   usage: '<folder|file|CID|path>',
   minArguments: 1,
   description:
-    `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
+    `Stores content as the new version of a name. The name stays the same when the content changes, and by default keeps its last 10 versions and the last one of 30 days. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
 
 The name becomes equal to the folder. If that removes or reverts files that this folder never had, such as those of \`name put\`, they are first kept in an unshared pin, NAME.rescued-DATE. An upload token keeps them in a name instead.
 
@@ -129,13 +129,14 @@ An unshared version includes all dotfiles. With --share or --site, they are skip
 
 A publish that looks like an accident asks first, or fails and names the option that confirms it. A folder that merges or encrypts keeps its record in .pinswarm, so you can move it.
 
-Later versions inherit --keep, --keep-for, --copies, --allow-hidden, --preserve-mode and --preserve-mtime. A CID must be in the cluster. Only an /ipns/ path is fetched from the public network.
+Later versions inherit --keep, --keep-for, --keep-daily, --keep-monthly, --copies, --allow-hidden, --preserve-mode and --preserve-mtime. A CID must be in the cluster. Only an /ipns/ path is fetched from the public network.
 
 With --every, the server of this machine runs the command, and saves it as a job if it succeeds. Later runs get only the source, --name, --site, --share, --max-size and the patterns. \`jobs\` lists and removes jobs.`,
   examples: [
     ['publish ./photos --name photos', 'store a version of a folder'],
     ['publish ./photos --name photos --every 1d', 'do that now, and then every day'],
     ['publish ./work --name work --keep-for 90d', 'keep every version for 90 days'],
+    ['publish ./work --name work --keep-monthly 12', 'also keep the last version of 12 months'],
     ['publish ./photos --name photos --merge', 'add to a folder that other people also change'],
     ['publish ./taxes --name taxes --encrypt-to age1ql3z…', 'store files that the machines cannot read'],
     ['publish ./docs --name docs --share', 'print a link that follows the content'],

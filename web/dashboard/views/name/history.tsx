@@ -1,7 +1,8 @@
 /** Lists the versions of a name with their changes, and edits how long they are kept. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
+import { calendarText } from '../../../../src/content/versions/calendar.ts'
+import { day, maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { sameContentId, versionId } from '../../../../src/content/versions/version-ids.ts'
 import { hrefOfName } from '../../content/location.ts'
@@ -30,7 +31,6 @@ import { dateOf, type NameProps } from './actions.ts'
 
 const Changes = lazy(async () => (await import('./changes.tsx')).Changes)
 
-const day = 86_400_000
 const maxDays = 36_500
 
 function RetentionDialog ({ session, state, onClose }: NameProps & { readonly onClose: () => void }): JSX.Element {
@@ -39,28 +39,41 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
   const daysBefore = String(Math.ceil(before.keepFor / day))
   const [count, setCount] = useState(String(before.keep))
   const [days, setDays] = useState(daysBefore)
+  const [daily, setDaily] = useState(String(before.keepDaily ?? 0))
+  const [monthly, setMonthly] = useState(String(before.keepMonthly ?? 0))
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
-  // The form rounds the retention period up to whole days. If the user has not edited the days, keep the exact period.
-  const [keep, keepFor] = [Number(count), days === daysBefore ? before.keepFor : Number(days) * day]
+  // Only edited values are sent. The form rounds the period up to whole days, and a period that is sent is no longer
+  // the default of a job.
+  const edited = (text: string, value = 0): number | undefined => Number(text) === value ? undefined : Number(text)
+  const wanted = {
+    keep: Number(count),
+    keepFor: days === daysBefore ? undefined : Number(days) * day,
+    keepDaily: edited(daily, before.keepDaily),
+    keepMonthly: edited(monthly, before.keepMonthly)
+  }
+  const isLower = (['keep', 'keepFor', 'keepDaily', 'keepMonthly'] as const).some((key) =>
+    (wanted[key] ?? Infinity) < (before[key] ?? 0)
+  )
   const errorOf = (text: string, min: number, max: number): string | undefined =>
     /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max
       ? undefined
       : `Enter a whole number from ${min} to ${max}.`
   const [countError, daysError] = [errorOf(count, 1, maxVersions - 1), errorOf(days, 0, maxDays)]
+  const [dailyError, monthlyError] = [errorOf(daily, 0, maxVersions - 2), errorOf(monthly, 0, maxVersions - 2)]
   const warnings = [
-    ...keep < before.keep || keepFor < before.keepFor ? ['Versions beyond the new limits will be removed.'] : [],
+    ...isLower ? ['Versions beyond the new limits will be removed.'] : [],
     // Omit the warning that the change becomes public, because the content stays the same.
     ...warningsOf({ ...state, current: { ...current, shared: false } }, 'path')
   ]
   const submit = (event: Event): void => {
     event.preventDefault()
-    if (busy || (countError ?? daysError) !== undefined) return
+    if (busy || (countError ?? daysError ?? dailyError ?? monthlyError) !== undefined) return
     setBusy(true)
     publishChange(
       session,
       { name, seen: state, source: { kind: 'path', path: current.content } },
-      { keep, keepFor, recipientsHash: current.recipientsHash }
+      { ...wanted, recipientsHash: current.recipientsHash }
     )
       .then(onClose, setFailure).finally(() => setBusy(false))
   }
@@ -85,6 +98,24 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
           error={daysError}
           hint="For this long, a version is kept even if there are more versions than that."
         />
+        <Field
+          label="Daily versions"
+          type="number"
+          min={0}
+          value={daily}
+          onInput={setDaily}
+          error={dailyError}
+          hint="The last version of this many days is also kept, in UTC. Days without a version do not count."
+        />
+        <Field
+          label="Monthly versions"
+          type="number"
+          min={0}
+          value={monthly}
+          onInput={setMonthly}
+          error={monthlyError}
+          hint="The last version of this many months is also kept."
+        />
         {warnings.length > 0 && <Notice tone="warning">{warnings.join(' ')}</Notice>}
         {failure !== undefined && <Failure what="Could not save" error={failure} />}
         <div class="dialog-actions">
@@ -99,7 +130,8 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
 export function History ({ shown, ...props }: NameProps & { readonly shown: NameVersion }): JSX.Element {
   const { session, state } = props
   const { inventory } = useChanges(pinListOf(session))
-  const { keep, keepFor } = settingsOf(state)
+  const settings = settingsOf(state)
+  const { keep, keepFor } = settings
   const edit = (): void => void openDialog((end) => <RetentionDialog {...props} onClose={() => end()} />)
   const previous = state.versions[state.versions.indexOf(shown) + 1]
   const compare = (from: NameVersion): void =>
@@ -152,7 +184,8 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
         {keepFor > 0
           && `, and every version for ${
             keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
-          } after it is replaced`}. Versions beyond that, and duplicates, are removed after a delay, by default an hour.
+          } after it is replaced`}. {calendarText(settings)}{' '}
+        Versions beyond that, and duplicates, are removed after a delay, by default an hour.
       </p>
     </Panel>
   )
