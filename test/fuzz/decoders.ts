@@ -937,7 +937,8 @@ export const decoders: readonly Decoder[] = [
   {
     name: 'name-record',
     errors: [],
-    seeds: () => [encoder.encode(encodeVersion(sampleRecord))],
+    seeds: () =>
+      [sampleRecord, { ...sampleRecord, keepDaily: 30 }].map((record) => encoder.encode(encodeVersion(record))),
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
   ageDecoder,

@@ -146,6 +146,7 @@ export class VersionPruner {
     abort: AbortOptions
   ): Promise<{ readonly removed: number, readonly obstacle?: string | undefined }> {
     const { consensus: { log: pinLog }, freshness, log } = this.#components
+    await this.#jumps.check()
     const times = this.#timesOf(state)
     const thinnable = thinnableVersions(state, times, settings).filter(({ version }) => !this.#keeps(version.cid))
     if (thinnable.length === 0) return { removed: 0 }

@@ -55,7 +55,9 @@ it.for([
     await script.wait(24 * gracePeriod)
     expect(calls.flatMap(({ mock }) => mock.calls).filter(([, method]) => method === 'PinTracker.Check')).toEqual([])
     expect(a.ipfs.peer.retentionProblem).toMatch(
-      new RegExp(`1 of 2 copies, because it does not fit on ${b.name}\\. Add another machine, or .*storage-limit`)
+      new RegExp(
+        `1 of 2 copies, because it does not fit on ${b.name}\\. Add another machine, or .*storage-limit.*lower --keep with`
+      )
     )
     b.ipfs.blocks.capacity = 200_000
     await script.wait(retention)

@@ -40,8 +40,8 @@ it('publishes, updates and syncs through a peer that has no REST API', async () 
   const outgoing = [file('added', 'a'), file('added', 'large')]
   expect(await publishFolder(peer, one, { ...options, dryRun: true })).toMatchObject({ outgoing, version: undefined })
   expect(await peer.names.get('docs')).toBeUndefined()
-  expect(await publishFolder(peer, one, { ...options, merge: true, keep: 3 }))
-    .toMatchObject({ outgoing, changed: true, version: { keep: 3, writer: peer.name }, problems: [] })
+  expect(await publishFolder(peer, one, { ...options, merge: true, keep: 3, keepMonthly: 2 }))
+    .toMatchObject({ outgoing, changed: true, version: { keep: 3, keepMonthly: 2, writer: peer.name }, problems: [] })
 
   expect(await updateFolder(peer, two, options)).toMatchObject({ incoming: outgoing, problems: [] })
   expect(await syncFolder(peer, three, options)).toMatchObject({ incoming: outgoing, outgoing: [], changed: false })

@@ -117,7 +117,15 @@ test('publishes only bounded uploads with the default settings', async () => {
     ] as const
   ) await expect(ana.publish('users/ana/a', content)).rejects.toMatchObject({ errorCode: 'forbidden' })
   for (
-    const options of [{ keep: 2 }, { keepFor: 1 }, { hidden: ['.a'] }, { replicationFactorMax: 9 }, { share: true }]
+    const options of [
+      { keep: 2 },
+      { keepFor: 1 },
+      { keepDaily: 1 },
+      { keepMonthly: 1 },
+      { hidden: ['.a'] },
+      { replicationFactorMax: 9 },
+      { share: true }
+    ]
   ) {
     await expect(ana.publish('users/ana/a', 'b', options)).rejects.toMatchObject({ errorCode: 'forbidden' })
   }

@@ -130,9 +130,9 @@ describe('a later run of publish', () => {
 })
 
 describe('the first run of publish', () => {
-  it('sets keep-for to 30 days, even for unchanged content, and later runs leave it alone', async () => {
+  it('sets keep-for to 30 days without daily versions, even for unchanged content, and later runs leave it alone', async () => {
     const { publish, first, repeat, succeed, state } = await jobs()
-    await publish()
+    await publish({}, '--keep', '10')
     const { stderr } = await first()
     expect(stderr).toContain('docs now keeps each version for 30 days')
     expect(stderr).not.toContain('warning')
@@ -142,15 +142,25 @@ describe('the first run of publish', () => {
     expect((await state())?.current.keepFor).toBe(0)
   })
 
-  it('sets it for a path too', async () => {
+  it('sets it to one day for a new name, also from a path', async () => {
     const { publish, job, state } = await jobs()
     const { version } = await publish()
     expect(await job(true, ['publish', `/ipfs/${version.content}`, '--name', 'copy'])).toMatchObject({
       code: 0,
       isStored: true
     })
-    expect((await state('copy'))?.current.keepFor).toBe(30 * day)
+    expect((await state('copy'))?.current).toMatchObject({ keepFor: day, keepDaily: 30, allowsThinning: true })
   })
+
+  it.for([[[], '1 day'], [['--keep', '5'], '30 days']] as const)(
+    'of a sync with %j sets a keep-for of %s that yields at the limit',
+    async ([flags, period]) => {
+      const { job, folder, run } = await jobs()
+      const { stderr } = await job(true, ['sync', folder, '--name', 'docs', ...flags])
+      expect(stderr).toContain(`docs now keeps each version for ${period},`)
+      expect((await run('name', 'log', 'docs')).stderr).toContain(`thins out the ones that are kept for ${period}`)
+    }
+  )
 
   it('keeps another setting, obeys --keep-for, and warns of the limit of versions', async () => {
     const { publish, first, state } = await jobs()

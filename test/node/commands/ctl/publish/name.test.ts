@@ -7,6 +7,21 @@ import { serveApi } from '../../../http/serve-api.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'
 import { failure, publisher } from './publisher.ts'
 
+it('sets and shows the daily and monthly versions', async () => {
+  const { run, succeed, publish } = await publisher()
+  const described = async () => (await run('name', 'log', 'docs')).stderr
+  await publish({ a: 'one' }, '--keep-monthly', '1')
+  expect(await described()).toContain(
+    'Keeps 10 versions.\nAlso keeps the last version of 30 days and of 1 month, in UTC.'
+  )
+  await succeed('name', 'set', 'docs', '--keep-daily', '7')
+  expect(JSON.parse(await succeed('--enc', 'json', 'name', 'ls')))
+    .toMatchObject({ current: { keep_for: 0, keep_daily: 7, keep_monthly: 1 } })
+  expect(await run('name', 'set', 'docs', '--keep-daily=-1')).toMatchObject(failure('keep-daily'))
+  await succeed('name', 'set', 'docs', '--keep-daily', '0', '--keep-monthly', '0')
+  expect(await described()).not.toContain('Also keeps')
+})
+
 it('lists, rolls back, changes and removes versions', async () => {
   const { run, succeed, publish, state, names } = await publisher()
   const [one, two] = [await publish({ a: 'one' }, '--keep-for', '90d'), await publish({ a: 'two' })]
