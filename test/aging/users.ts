@@ -28,7 +28,7 @@ export interface StoredFile {
 }
 
 const levels = { archive: 40, document: 80 }
-/** The number of versions that a name keeps by default. */
+/** The number of versions that the site keeps. It has no daily versions, because `keep` is given. */
 export const keptVersions = 10
 export const sitePin = 'pinswarm/names/site'
 
@@ -127,7 +127,7 @@ export class Users {
     await this.#request(undefined, async (server) => {
       const { client } = this.#publisher ??= server
       const entries = Object.entries(pages).map(([path, content]) => ({ kind: 'file' as const, path, content }))
-      const { version: { cid } } = await client.names.publish('site', entries, { share: true })
+      const { version: { cid } } = await client.names.publish('site', entries, { share: true, keep: keptVersions })
       version = { kind: 'site', name: sitePin, cid, path: '/content/index.html', bytes }
       this.#keep(version)
     })

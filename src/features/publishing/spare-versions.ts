@@ -106,7 +106,8 @@ export class SpareVersions {
     const spares: Spare[] = []
     const members = this.#components.members()
     await forEachConcurrently(await this.#holdersOf(pins, abort), concurrentRequests, async ({ peer, statuses }) => {
-      const lastSeen = members.find(({ id }) => id.equals(peer))?.lastSeen ?? Infinity
+      // A member without `lastSeen` has been away since before this server joined.
+      const { lastSeen = -Infinity } = members.find(({ id }) => id.equals(peer)) ?? { lastSeen: Infinity }
       const missing = new Set(contents)
       let [hasAny, failures] = [false, 0]
       for (const pin of pins) {

@@ -66,6 +66,17 @@ it.for([
   })
 })
 
+it('names the option that frees space, and keeps the spare copy of a name with daily versions', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    b.ipfs.blocks.capacity = 100_000
+    const spare = await publish(script, a, photos, { keepDaily: 1 })
+    const current = await publish(script, a, file('film', 120))
+    await script.wait(26 * gracePeriod)
+    expect(await versionsOn(a)).toEqual([current, spare])
+    expect(a.ipfs.peer.retentionProblem).toContain('lower --keep-daily or --keep with "pinswarm name set"')
+  })
+})
+
 it('removes the version of a small holder once two machines have a newer one', async () => {
   await scripted({}, async (script, a, b, c) => {
     b.ipfs.blocks.capacity = 50_000

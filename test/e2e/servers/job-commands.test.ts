@@ -266,7 +266,7 @@ test('a sync job takes over from a publish job, receives changes, and saves only
 
   await write({ 'often/a.txt': 'a' })
   const { stderr } = await pinswarm('sync', join(home, 'often'), '--name', 'often', '--every', '1m')
-  expect([stderr.includes('keeps each version for 12 hours'), stderr.includes('warning')]).toEqual([true, false])
+  expect([stderr.includes('keeps each version for 1 day'), stderr.includes('warning')]).toEqual([true, false])
   await succeed('jobs', 'rm', 'often')
 })
 

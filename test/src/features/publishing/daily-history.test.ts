@@ -80,7 +80,7 @@ async function start (servers = 1, replicationGracePeriod = hour) {
 it('keeps every earlier day while a writer without unpin publishes 2,000 times in one day', async () => {
   const { publish, wait, cids } = await start(1, 2 * minute)
   const lasts: string[] = []
-  for (let passed = 0; passed < 32; passed++) {
+  for (let passed = 0; passed < 7; passed++) {
     await publish()
     lasts.unshift((await publish()).cid)
     await wait(day)
@@ -92,7 +92,7 @@ it('keeps every earlier day while a writer without unpin publishes 2,000 times i
     await wait(7 * minute)
   }
   await wait(5 * minute)
-  expect(await cids()).toEqual([...today.slice(0, 10), ...lasts.slice(0, 29)])
+  expect(await cids()).toEqual([...today.slice(0, 10), ...lasts])
 })
 
 it('sets the daily and monthly versions through the API, and inherits them', async () => {

@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest'
 import { shuffled } from '../../../../src/base/collections/shuffle.ts'
-import { headsOf, replaces, settingsOf, stateOf, successorOf } from '../../../../src/content/versions/history.ts'
+import { day, headsOf, replaces, settingsOf, stateOf, successorOf } from '../../../../src/content/versions/history.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { expendableVersions } from '../../../../src/content/versions/retention.ts'
 import { RandomSource } from '../../../chaos/simulation/scenario.ts'
@@ -84,7 +84,8 @@ class Model {
     const version: NameVersion = {
       ...sampleRecord,
       ...settingsOf(state),
-      ...(state === undefined || dice.chance(0.2)) && { keep: dice.between(1, 3), keepFor: dice.of([0, 24 * hour]) },
+      ...(state === undefined || dice.chance(0.2))
+        && { keep: dice.between(1, 3), keepFor: dice.of([0, 24 * hour]), keepDaily: dice.of([0, 2]) },
       ...this.#rules.successorOf(state, this.#now + server.skew, server.written.at(-1)?.number),
       cid: `version ${this.#ancestors.size}`,
       content: `content ${dice.below(6)}`,
@@ -120,6 +121,12 @@ class Model {
     const keepFor = Math.max(...heads.map((head) => head.keepFor))
     const contents = [...new Set(state.versions.map(({ content }) => content))]
     const kept = contents.slice(0, Math.max(...heads.map(({ keep }) => keep)))
+    const dayOf = ({ time, number }: NameVersion): number => Math.floor((time ?? number) / day)
+    const days = [...new Set(state.versions.map(dayOf).filter((each) => each * day <= now))].sort((one, other) =>
+      other - one
+    )
+    const daily = days.slice(0, Math.max(...heads.map(({ keepDaily = 0 }) => keepDaily)))
+      .map((each) => state.versions.find((version) => dayOf(version) === each))
     const expendable = this.#rules.expendableVersions(state, { now, replacedFor, delay: hour })
     for (const { version } of expendable) check(!heads.includes(version), 'retention removed a head')
     for (const { version } of expendable) {
@@ -127,6 +134,7 @@ class Model {
       check(age >= hour, 'retention did not wait')
       // Nothing shows that a clock is behind if it was already behind for the replaced version.
       check(age >= keepFor || version.number < start, 'retention ignored keepFor')
+      check(!daily.includes(version), 'retention ignored keepDaily')
       server.remove(version)
     }
     check(kept.every((each) => server.versions.some(({ content }) => content === each)), 'retention ignored keep')
@@ -136,9 +144,11 @@ class Model {
   #checkProgress (server: Server): void {
     this.#publish(server)
     this.#prune(server)
-    this.#now += 25 * hour
+    this.#now += 49 * hour
     this.#prune(server)
-    check(server.versions.length <= settingsOf(stateOf(server.versions)).keep, 'retention has stopped')
+    const { keep, keepDaily = 0 } = settingsOf(stateOf(server.versions))
+    // After wrong clocks, the newest days by position and by date differ, and a day can have a second last version.
+    check(server.versions.length <= keep + 3 * keepDaily, 'retention has stopped')
   }
 }
 
@@ -171,6 +181,10 @@ it.for<{ mistake: string, violation: string } & Partial<typeof rules>>([{
   mistake: 'number a version by the known versions alone',
   violation: 'the heads are wrong',
   successorOf: (state, now) => successorOf(state, now)
+}, {
+  mistake: 'keep no daily versions',
+  violation: 'retention ignored keepDaily',
+  expendableVersions: (state, times) => expendableVersions(state, times, { ...settingsOf(state), keepDaily: 0 })
 }, {
   mistake: 'wait for a number in the future',
   violation: 'retention has stopped',
