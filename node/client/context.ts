@@ -23,6 +23,8 @@ export interface ClientContext {
   /** The program name, for use in suggested commands. */
   readonly program: string
   readonly environment: Environment
+  /** True in a command, whose defaults can differ from those of the library. */
+  readonly isCommand?: boolean | undefined
   /** The backup that is read instead of the cluster. */
   readonly backup?: OpenBackup | undefined
   /** Set if a server runs the command as a job. */

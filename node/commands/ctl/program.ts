@@ -168,6 +168,7 @@ async function runCommand (
       program: caller.name,
       sameMachine: await sameMachineOf(caller.name, flags, givenGlobals.has('host'), folder),
       environment: streams.environment,
+      isCommand: true,
       job: jobRunOf(streams.environment),
       local,
       givenGlobals,

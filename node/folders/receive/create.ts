@@ -9,6 +9,7 @@ import { codeOf } from '../../system/files.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { onDisk } from '../disk/files.ts'
+import { lacksModes } from '../disk/modes.ts'
 import { partialPathIn } from '../disk/partial.ts'
 import { locationsOf } from '../disk/patterns.ts'
 import { isSameFile } from '../disk/same-file.ts'
@@ -56,8 +57,16 @@ export async function restoreMetadata (path: string, { mode, mtime }: FileMetada
     // Pass the time as a string, because Node.js replaces a negative number (before 1970) with the current time.
     if (mtime !== undefined) await lutimes(onDisk(path), String(mtime), String(mtime))
   } finally {
-    if (mode !== undefined) await chmod(onDisk(path), mode & 0o1777)
+    if (mode !== undefined) await changeMode(path, mode & 0o1777)
   }
+}
+
+/** A folder keeps its setgid bit, which decides the group of new entries. On Windows, this sets the read-only flag. */
+async function changeMode (path: string, mode: number): Promise<void> {
+  const stats = await lstat(onDisk(path), { bigint: true })
+  if (stats.isSymbolicLink() || (process.platform !== 'win32' && lacksModes(path, stats))) return
+  const wanted = mode | (stats.isDirectory() ? Number(stats.mode) & 0o2000 : 0)
+  if ((Number(stats.mode) & 0o7777) !== wanted) await chmod(onDisk(path), wanted)
 }
 
 /** Gives a complete file or symlink its final name. Throws EEXIST if that name is taken. */
@@ -93,7 +102,7 @@ export async function makeFolder ({ path, existing }: Slot, { mode }: FileMetada
     // Reject a symlink, which would redirect the files to another folder.
     if (!(await lstat(onDisk(path))).isDirectory()) throw error
     // If the mode cannot be changed, `restoreMetadata` reports that later.
-    if (mode !== undefined) await chmod(onDisk(path), writable).catch(() => {})
+    if (mode !== undefined) await changeMode(path, writable | mode & 0o1000).catch(() => {})
     return await namesIn(path)
   }
 }

@@ -7,7 +7,9 @@ import { type Decryption } from '../../../src/content/encryption/cipher.ts'
 import { isWithin } from '../../../src/content/ipfs/dag/path-below.ts'
 import { isSameVersion, markOf } from '../../../src/content/versions/ancestry.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
+import { agreedModes, arrivingMode, modesOf } from '../../../src/features/folders/modes.ts'
 import {
+  type AgreedModes,
   type BaseEntry,
   type FolderRecord,
   hadDigest,
@@ -23,6 +25,7 @@ import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { FileError, onDisk, realPathOf } from '../disk/files.ts'
 import { listedNames, statsOf } from '../disk/inspect.ts'
+import { modeAt } from '../disk/modes.ts'
 import { digestAt, isSameFile } from '../disk/same-file.ts'
 import { ownRecipients } from '../record/own-recipients.ts'
 import { stateFolder } from '../record/places.ts'
@@ -80,6 +83,7 @@ export class DownloadBase {
   readonly #root: string
   readonly #base: Map<string, BaseEntry>
   readonly #wasReplaced: ReturnType<typeof replacementsIn>
+  readonly #modes = new Map<string, AgreedModes>()
   #moved: ReadonlySet<string> = new Set()
 
   /**
@@ -175,6 +179,23 @@ export class DownloadBase {
     this.#set(path, { isFolder: false, cid, digest })
   }
 
+  /** Returns the stored mode, or undefined if the folder merges and the local entry keeps its own. A folder has no `cid`. */
+  modeFor (local: LocalEntry | undefined, stored: number | undefined, cid?: string): number | undefined {
+    const mode = local && modeAt(local.path, local.stats)
+    if (!this.merges || local === undefined || mode === undefined || stored === undefined) return stored
+    const path = this.#relative(local.path)
+    const entry = this.#store.record.base.get(path)
+    // The next publish finds out whether the user has changed a mode that the record lacks.
+    if (entry !== undefined && entry.mode === undefined && (entry.isFolder || entry.cid === cid)) return undefined
+    this.#modes.set(path, modesOf(entry, mode, stored))
+    return arrivingMode(entry, mode, stored)
+  }
+
+  /** Records that an entry has just been given a stored mode, as far as its disk allows that. */
+  addMode (path: string, stored: number | undefined): void {
+    if (stored !== undefined) this.#modes.set(this.#relative(path), agreedModes(modeAt(path), stored))
+  }
+
   /** Records a local file or link that has the content of `cid`. Reads it again, unless its digest is known. */
   async addEqual (local: LocalEntry, cid: string): Promise<void> {
     if (this.#isDryRun) return
@@ -241,6 +262,12 @@ export class DownloadBase {
 
   async save (): Promise<void> {
     if (this.#isDryRun) return
+    for (const [path, modes] of this.#modes) {
+      const entry = this.#base.get(path)
+      if (entry !== undefined && (entry.mode !== modes.mode || entry.storedMode !== modes.storedMode)) {
+        this.#base.set(path, { ...entry, ...modes })
+      }
+    }
     await save(
       this.#context,
       this.#store,

@@ -74,7 +74,9 @@ class Download {
   /** The first failure aborts the other downloads. */
   readonly #failed = new AbortController()
   readonly #links: Array<readonly [Entry, NodeOf<'symlink'>]> = []
-  readonly #folders: Array<readonly [entry: string, path: string, metadata: FileMetadata]> = []
+  readonly #folders: Array<
+    readonly [entry: string, path: string, metadata: FileMetadata, received: number | undefined]
+  > = []
   readonly #deviations: Deviation[] = []
   readonly #key = new KeyCheck()
 
@@ -117,8 +119,9 @@ class Download {
     await this.#updater.sync()
     // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
     // children before parents, because a parent's mode may deny access to them.
-    for (const [each, at, metadata] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
+    for (const [each, at, metadata, received] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
       if (this.#updater.needsMetadata(at, metadata)) await this.#restore(each, at, metadata, at)
+      this.#options.base?.addMode(at, received)
     }
     return this.#deviations
   }
@@ -191,12 +194,16 @@ class Download {
     })()
     await listing.catch(() => {})
     const hasWindowsModes = isWindowsFolderMode(node.mode)
-    const metadata = { mode: hasWindowsModes ? undefined : node.mode, mtime: node.mtime }
+    const [{ base }, stored] = [this.#options, hasWindowsModes ? undefined : node.mode]
+    const local = base?.merges === true && stored !== undefined ? entry.folder.find(entry) : undefined
+    const received = base === undefined ? stored : base.modeFor(local, stored)
+    // A folder that keeps its own mode must be writable during the download too.
+    const metadata = { mode: received ?? (local && Number(local.stats.mode)), mtime: node.mtime }
     const names = listed.map(({ name }) => name)
     const create = async () => await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
     const placed = await this.#updater.openFolder(entry, { metadata, names }, create)
     if (placed === undefined) return
-    this.#options.base?.addFolder(placed.slot.path)
+    base?.addFolder(placed.slot.path)
     const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
     const repetitions = new Map<string, number>()
     for (const { name, cid, type } of listed) {
@@ -222,7 +229,7 @@ class Download {
       else yield child
     }
     await listing
-    this.#folders.push([shown(entry), placed.slot.path, metadata])
+    this.#folders.push([shown(entry), placed.slot.path, metadata, received])
   }
 
   async #writeFile (node: NodeOf<'file'>, entry: Entry): Promise<void> {
@@ -230,13 +237,18 @@ class Download {
     let digest: string | undefined
     const plain = this.#updater.counted(decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
     const content = base === undefined ? plain : digesting(plain, (result) => digest = result)
-    const modes = { ...entry, stored: node.mode, replaces: entry.replaces }
+    const stored = base === undefined || entry.hasWindowsModes
+      ? node.mode
+      : base.modeFor(entry.replaces, node.mode, entry.cid)
+    const modes = { ...entry, stored, replaces: entry.replaces }
     try {
       const path = await this.#writeAtomically(entry, { mode: modeOf(modes), mtime: node.mtime }, async (partial) => {
         await writePartialFile(partial, content, { ...modes, flush: this.#updater.isDurable, signal })
       })
       this.#key.accept()
-      if (path !== undefined) base?.addFile(path, entry.cid, digest)
+      if (path === undefined) return
+      base?.addFile(path, entry.cid, digest)
+      if (!entry.hasWindowsModes) base?.addMode(path, stored)
     } catch (error) {
       if (!fileFailures.has(codeOf(error))) throw error
       this.#skip(entry, error, reasonOf(error))

@@ -6,6 +6,7 @@ import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../system/files.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { onDisk } from '../disk/files.ts'
+import { lacksModes } from '../disk/modes.ts'
 import type { Trash } from '../record/trash.ts'
 
 export interface LocalEntry {
@@ -55,8 +56,8 @@ export function requireRealFolders (root: string, folder: string): void {
 }
 
 /** Returns true if an entry has the stored mode and mtime, as far as its system can represent them. */
-export function hasMetadata ({ stats }: LocalEntry, { mode, mtime }: FileMetadata): boolean {
-  const bits = process.platform === 'win32' ? 0o200 : 0o1777
+export function hasMetadata ({ path, stats }: LocalEntry, { mode, mtime }: FileMetadata): boolean {
+  const bits = process.platform === 'win32' ? 0o200 : mode !== undefined && lacksModes(path, stats) ? 0 : 0o1777
   // Some file systems round a time to 10 ms, and FAT to 2 s.
   const tolerance = stats.mtimeNs % 1_000_000_000n === 0n ? 2000 : 10
   return (mode === undefined || (Number(stats.mode) & bits) === (mode & bits))

@@ -96,7 +96,9 @@ export class StoredCopies {
   /** Returns the mode and mtime of a stored file. It makes no request if the name stores neither. */
   async #metadataOf ({ cid, source }: StoredEntry): Promise<FileMetadata> {
     const { reader, pin } = this.#target
-    if (pin?.version?.storesMode !== true && pin?.version?.storesMtime !== true) return {}
+    // A name with the default of the commands has recorded only `storesMode`, and stores times.
+    const { storesMode, storesMtime = storesMode !== undefined } = pin?.version ?? {}
+    if (pin === undefined || (storesMode !== true && !storesMtime)) return {}
     if (reader !== undefined) {
       return await whileReading(this.#context.signal, async (signal) => {
         const node = await sourceOf(this.#context, reader).node(source, { signal, timeout: 0 })

@@ -188,8 +188,12 @@ export class Updater {
   /** Gives a file or link that has the stored content the stored mode and mtime. */
   async #adjust (entry: Entry, local: LocalEntry, { mode, mtime }: FileMetadata): Promise<void> {
     requireUnchanged(local)
-    const metadata = { mode: entry.hasWindowsModes ? undefined : mode, mtime }
-    if (hasMetadata(local, metadata)) return await this.#report('unchanged', entry)
+    const [{ base }, stored] = [this.#options, entry.hasWindowsModes ? undefined : mode]
+    const metadata = { mode: base === undefined ? stored : base.modeFor(local, stored, entry.cid), mtime }
+    if (hasMetadata(local, metadata)) {
+      base?.addMode(local.path, metadata.mode)
+      return await this.#report('unchanged', entry)
+    }
     this.requireRealFolder(entry.folder.path)
     try {
       if (!this.#options.isDryRun) await restoreMetadata(local.path, metadata)
@@ -197,6 +201,7 @@ export class Updater {
       this.deviations.push({ kind: 'metadata', entry: entry.relative, reason: reasonOf(error) })
       return
     }
+    base?.addMode(local.path, metadata.mode)
     await this.#report('adjusted', entry)
   }
 

@@ -13,6 +13,7 @@ import type { FolderRecord } from '../../../src/features/folders/record.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { rootOf } from '../../client/versions.ts'
 import { digestOfFile, FileError, type Found, statOf } from '../disk/files.ts'
+import { modeAt } from '../disk/modes.ts'
 import type { LocalContent } from './content.ts'
 import type { FileCache } from './file-cache.ts'
 import { matchesMetadata, storedMetadata } from './kept-entries.ts'
@@ -23,7 +24,7 @@ export interface EncryptedSource {
   readonly record: FolderRecord
   /** The current version, if it has the recipients of this publish and its files may be reused. */
   readonly reusable?: NameVersion | undefined
-  /** True in a sync, which needs neither the size nor the attributes of a file that has not moved. */
+  /** True in a sync, which needs neither the size nor the attributes of a file that has kept its path and its mode. */
   readonly isSync?: boolean
 }
 
@@ -92,7 +93,8 @@ export async function findCiphertexts (
     const cid = path === undefined ? undefined : entries.get(path)?.cid
     if (path === undefined || cid === undefined) return undefined
     const unconfirmed = { cid: CID.parse(cid), size: storedSize(file) }
-    if (isSync === true && path === relative) {
+    const known = entries.get(path)?.mode
+    if (isSync === true && path === relative && (known === undefined || known === modeAt(file.path))) {
       cache.replace(relative, unconfirmed)
       return unconfirmed
     }
@@ -102,8 +104,11 @@ export async function findCiphertexts (
       if (!(node instanceof StoredNode) || !node.cid.equals(unconfirmed.cid)) return unconfirmed
       if (Object.keys(wanted).length === 0 || matchesMetadata(wanted, await storedMetadata(node))) {
         cache.replace(relative, node)
-      } else if (merges !== true) return void withOldAttributes.set(relative, node)
-      return node
+        return node
+      }
+      withOldAttributes.set(relative, node)
+      // A merge compares the modes itself.
+      return merges === true ? node : undefined
     } catch {
       // The comparison with the version reports that it cannot be read.
       signal.throwIfAborted()

@@ -8,6 +8,7 @@ import { digestAt, isSameFile } from '../disk/same-file.ts'
 import { decryptionFailureOf } from '../receive/undecryptable.ts'
 import { hashContent, type HashedContent, type HashSource } from './hash.ts'
 import { keepUnchanged } from './kept-entries.ts'
+import type { StoredAttributes } from './stored-attributes.ts'
 
 export interface DiskTree extends LocalTree {
   readonly hash: () => Promise<HashedContent>
@@ -16,6 +17,7 @@ export interface DiskTree extends LocalTree {
 export interface TreeSource extends HashSource, Pick<LocalTree, 'listing' | 'excluded'> {
   /** Reads the blocks of the current version, if there is one. */
   readonly blockGet: BlockGet | undefined
+  readonly modes: StoredAttributes
   /** Lets an encrypted file be compared with a stored one. */
   readonly decrypt: Decrypt | undefined
 }
@@ -64,6 +66,8 @@ export function diskTree (context: ClientContext, source: TreeSource): DiskTree 
     admits: (path, isFolder) => content.admits(path, isFolder),
     spellingOf: spellingsBelow(content.path),
     statOf: (path) => diskStateOf(content.pathOf(path)),
+    modeOf: (path) => source.modes.modeOf(path),
+    takeModesFrom: (sources) => void (source.modes.sources = sources),
     fingerprintsOf: (path) => fingerprintsOf(content.pathOf(path)),
     isSameFile: async (one, other) => await content.orUnread(compare(one, other), false)
   }

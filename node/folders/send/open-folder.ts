@@ -1,5 +1,6 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
 import { errorText } from '../../../src/base/component.ts'
+import { nodeAt } from '../../../src/content/versions/merge/nodes.ts'
 import type { PublishOptions } from '../../../src/content/versions/names.ts'
 import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
 import type { Decision, DetailedPlan, PlanOptions } from '../../../src/features/folders/types.ts'
@@ -11,7 +12,8 @@ import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { Exclusions } from '../disk/exclusions.ts'
 import { realPathOf } from '../disk/files.ts'
-import type { LocalWalk } from '../disk/local-walk.ts'
+import type { AttributeFlags, LocalWalk } from '../disk/local-walk.ts'
+import { lacksModes } from '../disk/modes.ts'
 import { currentExclusions } from '../record/exclusions.ts'
 import { makeStateFolder, shortHash } from '../record/places.ts'
 import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
@@ -23,8 +25,9 @@ import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './
 import { listSource } from './list-source.ts'
 import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
-import { requireShareable } from './site-checks.ts'
+import { isSite, requireShareable } from './site-checks.ts'
 import type { OpenSource } from './source.ts'
+import { StoredAttributes } from './stored-attributes.ts'
 import { requireKeysOutside, type SyncKeys, syncKeysOf } from './sync-keys.ts'
 
 export interface OpenFolder extends OpenSource, Before {
@@ -82,13 +85,20 @@ async function plaintextScope (
 }
 
 /** Returns everything besides a file's content that decides its CID. */
-function cacheSource (path: string, walk: LocalWalk, { flags }: ResolvedAttributes, isEncrypted: boolean) {
+function cacheSource (path: string, { flags, hasDefaultTimes }: ResolvedAttributes, isEncrypted: boolean) {
   // The cache may give an unchanged file its stored CID, with attributes that `--preserve-…=false` must remove.
   const cached = (flag: boolean | undefined) => flag === false ? 'removed' : flag === true
-  // On Windows, the CIDs that pinswarm up to 0.5.0 has cached include invented modes, and must not be reused.
-  const preserveMode = walk.lacksModes ? 'read-only' : cached(flags.preserveMode)
-  return { path, preserveMode, preserveMtime: cached(flags.preserveMtime), isEncrypted: isEncrypted || undefined }
+  // On a system without modes, the CIDs that earlier releases have cached include invented ones.
+  const preserveMode = flags.preserveMode === true && lacksModes(path) ? 'kept' : cached(flags.preserveMode)
+  const preserveMtime = hasDefaultTimes ? 'default' : cached(flags.preserveMtime)
+  return { path, preserveMode, preserveMtime, isEncrypted: isEncrypted || undefined }
 }
+
+/** With the default, Windows stores no mode, not even that of a read-only file, and does not warn about an option. */
+const walkFlags = ({ flags, hasDefaultTimes }: ResolvedAttributes): AttributeFlags =>
+  process.platform === 'win32' && hasDefaultTimes && flags.preserveMode === true
+    ? { ...flags, preserveMode: undefined }
+    : flags
 
 interface SyncSetting {
   readonly scope: string
@@ -123,7 +133,11 @@ export async function openFolder (
   const path = realPathOf(given)
   const store = await RecordStore.open(context, { name, path, state: isReadable ? state : undefined })
   const { record: stored, origin } = await recordOf(store, path, new FileCache(caches, name))
-  const attributes = await resolveAttributes(context, options, state, isReadable, sync && stored.synced?.received)
+  const attributes = await resolveAttributes(context, options, state, {
+    isReadable,
+    received: sync && stored.synced?.received,
+    hasDefault: context.isCommand === true && !share && !isSite(name)
+  })
   const merges = options.merge ?? stored.merges
   if (store.damage !== undefined) {
     const effect = merges === true ? '. The folder now publishes with --merge, so that it removes nothing' : ''
@@ -146,7 +160,7 @@ export async function openFolder (
   }
 
   const { walk, source, applied, excluded } = await listSource(context, given, options, {
-    flags: attributes.flags,
+    flags: walkFlags(attributes),
     exclusions,
     ownExclusions,
     isEncrypted: scope?.leavesOut
@@ -158,11 +172,21 @@ export async function openFolder (
   if (keys !== undefined) requireKeysOutside(keys, source)
   if (share) await requireShareable(name, content)
   content.encryption = encryption
+  const [modes, current] = [new StoredAttributes(content, attributes), isReadable ? state?.current : undefined]
+  const root = current && rootOf(context, current)
+  modes.sources = { replacedBy: async (each) => await nodeAt(root, each) }
+  // The scan has no state of folders, so a sync would otherwise overlook a new mode.
+  for (const [relative, isFolder] of sync === undefined ? [] : source.listing) {
+    const mode = isFolder ? modes.modeOf(relative) : undefined
+    if (mode !== undefined) {
+      sync?.scan.add({ path: content.pathOf(relative), relative, kind: 'directory' }, undefined, `${mode}`)
+    }
+  }
 
   const [isChange, isFull] = [encryption?.isChange === true, options.full || encryption?.isChange === true]
   const isMerge = merges === true && !isChange
   const cache = new FileCache(caches, name, {
-    ...cacheSource(path, walk, attributes, encryption !== undefined),
+    ...cacheSource(path, attributes, encryption !== undefined),
     // A sync does not check the attributes of the ciphertexts that it caches.
     ...keys && { isSync: true }
   })
@@ -181,7 +205,6 @@ export async function openFolder (
     ...sync
       && syncFields(stored, { scope: scopeHash, keys, isEmpty: source.totals.files === 0, isJob: isUnattended(job) })
   }
-  const current = isReadable ? state?.current : undefined
   const request = {
     ...options.version,
     ...jobOptions(job, sync !== undefined),
@@ -215,7 +238,8 @@ export async function openFolder (
       excluded,
       isSync: sync !== undefined,
       decrypt: keys?.decryption.decrypt,
-      blockGet: current && rootOf(context, current).blockGet
+      modes,
+      blockGet: root?.blockGet
     }),
     planOptions: {
       share,

@@ -7,6 +7,7 @@ import { errorText } from '../../../src/base/component.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../../src/content/versions/names.ts'
+import { agreedModes } from '../../../src/features/folders/modes.ts'
 import type { ReceivedEntry } from '../../../src/features/folders/record.ts'
 import type { Incoming } from '../../../src/features/folders/types.ts'
 import { sourceOf, whileReading } from '../../client/content-source.ts'
@@ -16,6 +17,7 @@ import { nameReader, usesUploadToken } from '../../client/upload-token.ts'
 import type { Decrypt } from '../disk/encryption.ts'
 import { digesting, onDisk } from '../disk/files.ts'
 import { flushEntries } from '../disk/flush.ts'
+import { modeAt } from '../disk/modes.ts'
 import { partialPathIn } from '../disk/partial.ts'
 import { digestOfLink } from '../disk/same-file.ts'
 import { restoreMetadata } from '../receive/create.ts'
@@ -75,7 +77,7 @@ export async function downloadFiles (
     }
   }
 
-  /** Returns the digest. A disk without modes or times still gets the content. */
+  /** Returns the digest and the modes for the base. A disk without modes or times still gets the content. */
   async function write (
     node: RemoteNode,
     { path, storedAt }: Download,
@@ -83,11 +85,11 @@ export async function downloadFiles (
     signal: AbortSignal
   ) {
     if (node.kind === 'directory') throw new LocalChangeError('the stored folder has an invalid or repeated entry name')
-    const modes = {
-      stored: node.mode,
-      hasWindowsModes: node.mode !== undefined && await hasWindowsModes(storedAt),
-      replaces
-    }
+    const isInvented = node.mode !== undefined && await hasWindowsModes(storedAt)
+    const { arriving, kept } = replaces === undefined || isInvented || node.kind !== 'file'
+      ? { arriving: node.mode, kept: undefined }
+      : changes.modeFor(path, node.mode)
+    const modes = { stored: arriving, hasWindowsModes: isInvented, replaces }
     let digest = node.kind === 'symlink' ? digestOfLink(node.target) : undefined
     if (node.kind === 'symlink') await writePartialLink(partial, node.target)
     else {
@@ -100,7 +102,7 @@ export async function downloadFiles (
     await restoreMetadata(partial, { mode: node.kind === 'file' ? modeOf(modes) : undefined, mtime: node.mtime }).catch(
       () => {}
     )
-    return digest
+    return { digest, ...kept ?? (node.mode === undefined ? {} : agreedModes(modeAt(partial), node.mode)) }
   }
 
   const fetch = async (download: Download, ended: AbortSignal): Promise<Fetched | undefined> =>
@@ -114,14 +116,14 @@ export async function downloadFiles (
       if (replaces === undefined) await changes.requireAllowed(path)
       else requireNotInUse(replaces.path)
       partials.add(partial)
-      const digest = await whileReading(ended, async (signal) => {
+      const written = await whileReading(ended, async (signal) => {
         const node = await source.node(reader === undefined ? cid ?? '' : `${storedPath(pin)}/${storedAt}`, {
           signal,
           timeout: 0
         })
         return await write(node, download, { partial, replaces }, signal)
       }).catch(rethrow)
-      return { download, partial, replaces, entry: { path, isFolder: false, cid, digest } }
+      return { download, partial, replaces, entry: { path, isFolder: false, cid, ...written } }
     })
 
   async function commit (batch: readonly Fetched[]): Promise<void> {
@@ -129,9 +131,16 @@ export async function downloadFiles (
     await flushEntries(batch.map(({ partial }) => partial))
     await changes.save(batch.map(({ entry }) => entry))
     for (const { download, partial, entry, replaces } of batch) {
-      // After a change of keys, every file has a new ciphertext.
-      if (decrypt !== undefined && replaces !== undefined && changes.base.get(entry.path)?.digest === entry.digest) {
+      const hasBytes = replaces !== undefined && changes.base.get(entry.path)?.digest === entry.digest
+      const mode = modeAt(partial)
+      const hasNewMode = hasBytes && mode !== undefined && mode !== modeAt(replaces.path, replaces.stats)
+      const isInPlace = hasNewMode
+        ? await changes.changeMode({ path: entry.path, mode, isFolder: false })
+        : hasBytes && decrypt !== undefined
+      // A file of which only the mode has changed stays in place. After a change of keys, each has a new ciphertext.
+      if (isInPlace) {
         changes.record(entry)
+        if (hasNewMode) done.push(download)
       } else if (await changes.place(partial, entry, replaces)) {
         partials.delete(partial)
         done.push(download)

@@ -1,24 +1,28 @@
 /** Makes the changes of a sync in the local folder. A step that fails leaves its entry for the next run. */
 import { lstatSync, renameSync } from 'node:fs'
-import { chmod, rmdir } from 'node:fs/promises'
+import { rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
 import { isWithin, parentsOf, pathBelow } from '../../../src/content/ipfs/dag/path-below.ts'
 import { isWindowsName } from '../../../src/content/ipfs/dag/portable-names.ts'
 import type { VersionMark } from '../../../src/content/versions/ancestry.ts'
 import type { PathMove } from '../../../src/content/versions/names.ts'
+import { agreedModes, arrivingMode, modesOf } from '../../../src/features/folders/modes.ts'
 import {
+  type AgreedModes,
   type BaseEntry,
   type LastSync,
   type ReceivedEntry,
   successorEntry
 } from '../../../src/features/folders/record.ts'
+import type { Incoming } from '../../../src/features/folders/types.ts'
 import { codeOf } from '../../system/files.ts'
 import { isSystemFile } from '../disk/default-exclusions.ts'
 import { FileError, obstacleOf, onDisk } from '../disk/files.ts'
 import { flushEntries } from '../disk/flush.ts'
 import { listedNames } from '../disk/inspect.ts'
-import { dropsFinalDot, isDiskFailure, makeFolder, moveTo } from '../receive/create.ts'
+import { modeAt } from '../disk/modes.ts'
+import { dropsFinalDot, isDiskFailure, makeFolder, moveTo, restoreMetadata } from '../receive/create.ts'
 import { LocalChangeError, type LocalEntry, localEntryAt, replace, requireRealFolders } from '../receive/local-entry.ts'
 import type { RecordStore } from '../record/store.ts'
 import type { Trash } from '../record/trash.ts'
@@ -124,12 +128,40 @@ export class LocalChanges {
       const mode = isWindowsFolderMode(stored) ? undefined : stored
       await this.requireAllowed(path)
       await makeFolder({ path: this.pathOf(path), existing: 'conflict' }, { mode })
-      if (mode !== undefined) await chmod(onDisk(this.pathOf(path)), mode & 0o1777 | 0o700).catch(() => {})
-      this.record({ path, isFolder: true })
+      this.record({ path, isFolder: true, ...await this.giveMode(this.pathOf(path), mode, true) })
       return true
     }) === true
     if (!isCreated) this.#missingFolders.add(path)
     return isCreated
+  }
+
+  /** Gives an entry a stored mode, as far as its disk allows that. Returns the modes for the base, or none without one. */
+  async giveMode (location: string, stored: number | undefined, isFolder = false): Promise<AgreedModes> {
+    if (stored === undefined) return {}
+    await restoreMetadata(location, { mode: stored | (isFolder ? 0o700 : 0) }).catch(() => {})
+    return agreedModes(modeAt(location), stored)
+  }
+
+  /** Decides whether a local file takes a stored mode. If it keeps its own, the result has the modes for the base. */
+  modeFor (
+    path: string,
+    stored: number | undefined
+  ): { readonly arriving?: number | undefined, readonly kept?: AgreedModes } {
+    const [entry, local] = [this.base.get(path), modeAt(this.pathOf(path))]
+    if (local === undefined || stored === undefined) return { arriving: stored }
+    const arriving = arrivingMode(entry, local, stored)
+    return arriving === undefined ? { kept: modesOf(entry, local, stored) } : { arriving }
+  }
+
+  /** Changes the mode of an entry that stays, unless the user has changed it in the meantime. Returns true if it has. */
+  async changeMode ({ path, mode, isFolder }: Incoming['modes'][number]): Promise<boolean> {
+    return await this.attempt(path, async () => {
+      const [entry, location] = [this.base.get(path), this.pathOf(path)]
+      if (entry?.mode === undefined || modeAt(location) !== entry.mode) return false
+      const modes = await this.giveMode(location, mode, isFolder)
+      this.base.set(path, { ...entry, ...modes })
+      return modes.mode !== entry.mode
+    }) === true
   }
 
   /** Gives a complete file or link its path. Returns false if that fails. */

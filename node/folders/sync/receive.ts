@@ -1,8 +1,9 @@
 /** Applies the incoming part of a plan to the local folder. */
 import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
 import { parentOf } from '../../../src/content/ipfs/dag/path-below.ts'
-import { nodeAt, StoredNode, type TreeNode } from '../../../src/content/versions/merge/nodes.ts'
+import { modeIn, nodeAt, StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../../src/content/versions/names.ts'
+import { arrivingMode } from '../../../src/features/folders/modes.ts'
 import type { ReceivedEntry } from '../../../src/features/folders/record.ts'
 import type { Incoming } from '../../../src/features/folders/types.ts'
 import type { ClientContext } from '../../client/context.ts'
@@ -20,11 +21,6 @@ export interface ReceiveOptions {
   readonly decrypt: Decrypt | undefined
 }
 
-async function modeIn (node: TreeNode | undefined): Promise<number | undefined> {
-  const stored = node?.origin ?? node
-  return stored instanceof StoredNode ? (await stored.attributes()).mode : undefined
-}
-
 /** Returns the items for which a step has succeeded. The steps run one at a time. */
 async function succeeded<T> (items: readonly T[], step: (item: T) => Promise<boolean>): Promise<readonly T[]> {
   const done: T[] = []
@@ -40,12 +36,14 @@ async function rearrange (incoming: Incoming, { changes, trash }: ReceiveOptions
   const { base } = changes
   const leaving = [...incoming.removedFiles, ...incoming.moves.map(({ from }) => from)]
   const arriving = new Map(incoming.moves.map((move): [typeof move, ReceivedEntry] => {
-    const { cid, digest } = base.get(move.from) ?? {}
+    const { cid, digest, mode, storedMode } = base.get(move.from) ?? {}
     return [move, {
       path: move.path,
       isFolder: false,
       cid: move.node instanceof StoredNode ? move.node.cid.toString() : cid,
-      digest
+      digest,
+      mode,
+      storedMode
     }]
   }))
   if (leaving.length + incoming.removedFolders.length + incoming.folders.length === 0) return incoming
@@ -68,6 +66,10 @@ async function rearrange (incoming: Incoming, { changes, trash }: ReceiveOptions
     return source !== undefined && entry.cid !== undefined
       && await trash.takeBack(source, changes.pathOf(entry.path), async (path) => await changes.place(path, entry))
   })
+  for (const [{ path, node }, entry] of moves) {
+    const mode = entry.mode === undefined ? undefined : arrivingMode(entry, entry.mode, await modeIn(node))
+    if (mode !== undefined) await changes.changeMode({ path, mode, isFolder: false })
+  }
   const removedFiles = incoming.removedFiles.filter((path) => kept.get(path) !== undefined)
   return { ...incoming, removedFiles, removedFolders, folders, moves: moves.map(([move]) => move) }
 }
@@ -80,9 +82,12 @@ export async function receive (context: ClientContext, incoming: Incoming, optio
     isWindowsFolderMode(
       await folderModes.getOrInsertComputed(parentOf(storedAt), async (path) => await modeIn(await nodeAt(root, path)))
     )
+  // A folder that has become private must be so before it gets new entries.
+  const modes = await succeeded(incoming.modes, async (each) => await changes.changeMode(each))
   const done = await rearrange(incoming, options)
   return {
     ...done,
+    modes,
     downloads: await downloadFiles(context, incoming.downloads, { ...options, hasWindowsModes }),
     respellings: await succeeded(incoming.respellings, async (move) => await changes.respell(move))
   }

@@ -17,6 +17,14 @@ export interface HashedTree {
   readonly folderBlocks: ReadonlyMap<string, Uint8Array>
 }
 
+/** The stored modes that uploads get in place of the local ones. */
+export interface ModeSources {
+  /** Returns the stored entry that a local one replaces. On a system without modes, the upload keeps its mode. */
+  readonly replacedBy: (path: string) => Promise<TreeNode | undefined>
+  /** The modes that someone else has given to files whose content the user has changed. */
+  readonly inherited?: ReadonlyMap<string, number>
+}
+
 export interface LocalTree {
   /** The absolute path, for messages. */
   readonly path: string
@@ -38,6 +46,10 @@ export interface LocalTree {
    */
   readonly spellingOf: (path: string) => string | undefined
   readonly statOf: (path: string) => DiskState | undefined
+  /** Returns the mode of a file or folder, if the name stores modes and the disk has them. Each call returns the same. */
+  readonly modeOf: (path: string) => number | undefined
+  /** Applies to the next upload. */
+  readonly takeModesFrom: (sources: ModeSources) => void
   /** Returns values that identify an entry even after it has been renamed. */
   readonly fingerprintsOf: (path: string) => readonly string[]
   /** Returns the digest of a file or link. Returns undefined without reading it if its size is not in `sizes`. */

@@ -15,6 +15,7 @@ export const noIncoming: Incoming = {
   moves: [],
   downloads: [],
   respellings: [],
+  modes: [],
   pending: []
 }
 
@@ -24,6 +25,8 @@ export interface AfterSending {
   /** The entries of the base, without those of `sent`. */
   readonly base: Base
   readonly sent: readonly SentEntry[]
+  /** The modes that someone else has given to entries whose content the folder has. */
+  readonly modes: ReadonlyMap<string, number>
 }
 
 class IncomingPlanner {
@@ -50,13 +53,17 @@ class IncomingPlanner {
     this.#fileCids = new Set(Array.from(base.values(), ({ isFolder, cid }) => isFolder ? undefined : cid))
   }
 
-  async plan (entries: Entries): Promise<Incoming> {
+  async plan ({ entries, modes }: AfterSending): Promise<Incoming> {
     for (const path of this.#input.hashed.entries.keys()) {
       if (path !== '') this.#unmatched.set(await this.#stored.pathOf(path), path)
     }
     await this.#compareFolder(entries, '', '', true)
     for (const [storedAt, path] of this.#unmatched) await this.#supersede(path, storedAt)
-    return await this.#result()
+    const staying = [...modes].filter(([path]) => !this.#superseded.has(path))
+    return {
+      ...await this.#result(),
+      modes: staying.map(([path, mode]) => ({ path, mode, isFolder: this.#isFolder(path) }))
+    }
   }
 
   #isFolder (path: string): boolean {
@@ -120,7 +127,7 @@ class IncomingPlanner {
     return true
   }
 
-  async #result (): Promise<Incoming> {
+  async #result (): Promise<Omit<Incoming, 'modes'>> {
     const [{ local, hashed }, superseded] = [this.#input, this.#superseded]
     const files = [...superseded].filter((path) => !this.#isFolder(path))
     const copies = [...this.#sent.values()].filter(({ path }) => superseded.has(path))
@@ -147,4 +154,4 @@ class IncomingPlanner {
 }
 
 export const planIncoming = async (input: Comparison, stored: StoredView, after: AfterSending): Promise<Incoming> =>
-  await new IncomingPlanner(input, stored, after).plan(after.entries)
+  await new IncomingPlanner(input, stored, after).plan(after)

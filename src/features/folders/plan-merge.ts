@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import { toArray } from '../../base/async/to-array.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { parentsOf, pathBelow } from '../../content/ipfs/dag/path-below.ts'
-import { changesBetween } from '../../content/versions/changes.ts'
+import { type Change, changesBetween } from '../../content/versions/changes.ts'
 import { planEdit } from '../../content/versions/merge/edit-plan.ts'
 import { type Entries, folderOf, nodeAt, StoredNode, type TreeNode } from '../../content/versions/merge/nodes.ts'
 import { previewMerge } from '../../content/versions/merge/preview.ts'
@@ -12,6 +12,7 @@ import { PathNode } from './local-tree.ts'
 import { hasReceived, isInStep, type MergeChanges, mergeChanges } from './merge-changes.ts'
 import { checkMerge } from './merge-checks.ts'
 import { noIncoming, planIncoming } from './plan-incoming.ts'
+import { planModes } from './plan-modes.ts'
 import type { SentEntry } from './record.ts'
 import { readParents, sentEntry } from './settle.ts'
 import { StoredView } from './stored-view.ts'
@@ -81,7 +82,7 @@ export async function planMerge (input: Comparison): Promise<Outline> {
         one instanceof StoredNode && other instanceof PathNode
         && await (other.recorded === undefined
           ? local.isSameFile(other.path, one)
-          : local.isSameFile(one, other.recorded))
+          : stored.hasBytesOf(one, other.path, other.recorded))
     }
   )
   const { remove, move, additions } = await planEdit(heads.entries, entries, { movesChangedFolders: local.isEncrypted })
@@ -89,6 +90,27 @@ export async function planMerge (input: Comparison): Promise<Outline> {
   const renamed = new Map(copies.map(({ path, copy }) => [path, copy]))
   const sent: SentEntry[] = []
   for (const path of selected.sent) sent.push(sentEntry(input, path, afterCopies(await stored.pathOf(path), renamed)))
+  const sentTo = new Map(sent.map(({ path, storedAt }) => [path, storedAt]))
+  const modes = await planModes(input, stored, { base: selected.base, sent: sentTo, uploads })
+  local.takeModesFrom({ replacedBy: async (path) => await stored.replacedBy(path), inherited: modes.arriving })
+  const modeChanges: Change[] = []
+  for (const [path, storedAt] of modes.uploads) {
+    uploads.set(path, storedAt)
+    if (!sentTo.has(path)) sent.push(sentEntry(input, path, storedAt))
+    if (await stored.nodeOf(path) === undefined) continue
+    modeChanges.push({
+      change: 'changed',
+      path: storedAt,
+      isFolder: hashed.entries.get(path) === undefined,
+      isLeaf: true
+    })
+  }
+  for (const [path, agreed] of modes.agreed) {
+    const entry = sentTo.has(path) || modes.uploads.has(path) ? undefined : selected.base.get(path)
+    if (entry !== undefined && (entry.mode !== agreed.mode || entry.storedMode !== agreed.storedMode)) {
+      selected.base.set(path, { ...entry, ...agreed })
+    }
+  }
   const after = folderOf(entries)
   const unseen = options.share && !state.current.shared ? await toArray(unseenPaths(input, after)) : []
   const stillPublic: string[] = []
@@ -103,7 +125,8 @@ export async function planMerge (input: Comparison): Promise<Outline> {
     // A merged folder has no CID yet, so it seems changed even if its entries are not.
     changes: (await toArray(changesBetween(before, after))).filter(({ change, isFolder }) =>
       !isFolder || change !== 'changed'
-    ),
+    ).concat(modeChanges),
+    modes: modes.agreed,
     copies: [...heads.copies, ...copies],
     base: selected.base,
     withheld: selected.withheld,
@@ -111,7 +134,7 @@ export async function planMerge (input: Comparison): Promise<Outline> {
     isNameEmpty: heads.entries.size === 0,
     incoming: options.sync === undefined || hasReceived(input)
       ? noIncoming
-      : await planIncoming(input, stored, { entries, base: selected.base, sent }),
+      : await planIncoming(input, stored, { entries, base: selected.base, sent, modes: modes.arriving }),
     stillPublic,
     sent
   }

@@ -90,6 +90,8 @@ export async function planReplacement (input: Comparison): Promise<Outline> {
   const { local, record, state, open, hashed, present, missing, changed, moves, options, signal } = input
   const others = await othersChanges(input)
   const stored = open(state.current, hashed.folderBlocks)
+  const view = new StoredView(input, stored)
+  local.takeModesFrom({ replacedBy: async (path) => await view.replacedBy(path) })
   const compared: Pick<Outline, 'changes' | 'edit' | 'fullBecause'> =
     await (options.isFull ? Promise.resolve(hashed.root) : local.withCidsOf(stored))
       .then(async (wanted) => await compare(input, stored, wanted)).catch((error: unknown) => {

@@ -6,6 +6,7 @@ import { PathNode } from './local-tree.ts'
 import { hasReceived, isInStep } from './merge-changes.ts'
 import { noIncoming } from './plan-incoming.ts'
 import { planMerge } from './plan-merge.ts'
+import { hasNewModes } from './plan-modes.ts'
 import { noEdit, planReplacement } from './plan-replacement.ts'
 import { withInterruptedPublish, withInterruptedSync } from './settle.ts'
 import { surveyFolder } from './survey.ts'
@@ -40,9 +41,14 @@ async function outlineOf (input: PlanInput): Promise<Outline> {
   }
   const comparison = { ...input, ...await surveyFolder(local, hashed, record.base), state, hashed }
   const { changed, missing, present } = comparison
-  if (hasReceived(input) && changed.size + missing.size === 0) return { ...noChange, merges: true, base: present }
+  if (hasReceived(input) && changed.size + missing.size === 0 && !hasNewModes(comparison)) {
+    return { ...noChange, merges: true, base: present }
+  }
   return await (record.merges === true && !options.changesRecipients ? planMerge : planReplacement)(comparison)
 }
+
+const localModes = ({ local }: PlanInput): Outline['modes'] =>
+  new Map(Array.from(local.listing.keys(), (path) => [path, { mode: local.modeOf(path) }]))
 
 function newlyPublicOf (
   { local, state, options }: PlanInput,
@@ -84,6 +90,7 @@ export async function planFolder (given: PlanInput): Promise<DetailedPlan> {
       merges: isUndecided ? undefined : record.merges === true,
       excluded: excludedEntries(local),
       isIncomplete: undefined,
+      modes: outline.modes ?? (record.merges === true ? localModes(input) : undefined),
       base
     },
     sent

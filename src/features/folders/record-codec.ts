@@ -28,6 +28,8 @@ export class LaterFormatError extends DecodeError {}
 const isPath = (path: string): boolean => path === '' || !/(?:^|\/)\.{0,2}(?:\/|$)|\0/.test(path)
 const path = json.checked(json.text, isPath, 'a path is invalid')
 const word = json.checked(json.text, (text) => /^\w+$/.test(text), 'a key or CID is invalid')
+const isMode = (value: unknown): value is number => typeof value === 'number' && value === (value & 0o7777)
+const mode = json.optional(json.checked(json.int64, isMode, 'a mode is invalid'))
 const texts = json.listOf(json.text)
 
 const header = json.struct({
@@ -50,7 +52,14 @@ const header = json.struct({
   receiving: json.optional(json.struct({
     version: json.struct({ author: json.text, number: json.int64, line: json.optional(json.text) }),
     entries: json.listOf(
-      json.struct({ path, isFolder: json.boolean, cid: json.optional(word), digest: json.optional(json.text) })
+      json.struct({
+        path,
+        isFolder: json.boolean,
+        cid: json.optional(word),
+        digest: json.optional(json.text),
+        mode,
+        storedMode: mode
+      })
     )
   })),
   identities: json.optional(texts),
@@ -87,7 +96,8 @@ export function encodeFolderRecord (record: StoredRecord): string {
       entry.changedAt ?? '',
       entry.earlier?.join(' ') ?? '',
       (entry.isMount === true ? 'm' : '') + (entry.isWithdrawn === true ? 'w' : ''),
-      entry.firstVersion ? positionOf(entry.firstVersion) : ''
+      entry.firstVersion ? positionOf(entry.firstVersion) : '',
+      ...entry.mode === undefined ? [] : [entry.mode, entry.storedMode ?? '']
     ]))
   return [JSON.stringify({ format, ...header.encode(record) as object, versions }), ...lines].join('\n')
 }
@@ -108,7 +118,9 @@ function textOf (value: unknown, pattern = /^/): string {
 }
 
 function decodeEntry (line: string, versions: readonly VersionMark[]): readonly [string, BaseEntry] {
-  const [at, kind, cid, digest, localCid, version, changedAt, earlier = '', marks = '', first] = listOf(parsed(line))
+  const [at, kind, cid, digest, localCid, version, changedAt, earlier = '', marks = '', first, ...modes] = listOf(
+    parsed(line)
+  )
   if (!isPath(textOf(at))) throw new DecodeError('a line has an invalid path')
   const isFolder = textOf(kind, /^(?:file|folder)$/) === 'folder'
   return [textOf(at), {
@@ -120,6 +132,8 @@ function decodeEntry (line: string, versions: readonly VersionMark[]): readonly 
     firstVersion: typeof first === 'number' ? versions[first] : undefined,
     changedAt: Number.isSafeInteger(changedAt) ? Number(changedAt) : undefined,
     earlier: earlier === '' ? undefined : textOf(earlier).split(' ', maxEarlier),
+    mode: isMode(modes[0]) ? modes[0] : undefined,
+    storedMode: isMode(modes[0]) && isMode(modes[1]) ? modes[1] : undefined,
     isMount: textOf(marks).includes('m') || undefined,
     isWithdrawn: textOf(marks).includes('w') || undefined
   }]

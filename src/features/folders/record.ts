@@ -2,8 +2,16 @@
 import { descendsFrom, type VersionMark } from '../../content/versions/ancestry.ts'
 import type { AttributeSettings, NameState } from '../../content/versions/names.ts'
 
+/** The modes of a file or folder when both sides last agreed about it. They show which side has changed it since. */
+export interface AgreedModes {
+  /** The local mode. It is unknown if the name or the disk has no modes, and in a record of 0.7.0. */
+  readonly mode?: number | undefined
+  /** The mode in the name, if that was another one. */
+  readonly storedMode?: number | undefined
+}
+
 /** The state of one path when the folder and the name last agreed about it. */
-export interface BaseEntry {
+export interface BaseEntry extends AgreedModes {
   readonly isFolder: boolean
   /**
    * The CID in the name, which in an encrypted name is that of the ciphertext. Of the folders, only the top one has it,
@@ -72,7 +80,7 @@ export interface ReceivedVersion extends AttributeSettings {
 }
 
 /** A stored entry that a sync puts into the folder. */
-export interface ReceivedEntry extends Pick<BaseEntry, 'isFolder' | 'cid' | 'digest'> {
+export interface ReceivedEntry extends Pick<BaseEntry, 'isFolder' | 'cid' | 'digest'>, AgreedModes {
   readonly path: string
 }
 
@@ -135,9 +143,15 @@ export const emptyRecord = (name: string): FolderRecord => ({
 export const maxEarlier = 1000
 const shortDigest = (digest: string): string => digest.slice(-8)
 
-/** Returns the entry that follows `old` at its path. It keeps what is already known about the same content. */
-export function successorEntry (old: BaseEntry | undefined, entry: BaseEntry): BaseEntry {
-  if (old?.isFolder !== entry.isFolder) return entry
+/**
+ * Returns the entry that follows `old` at its path. It keeps what is already known about the same content, and the modes
+ * unless `given` has the key `mode`.
+ */
+export function successorEntry (old: BaseEntry | undefined, given: BaseEntry): BaseEntry {
+  if (old?.isFolder !== given.isFolder) return given
+  const entry = 'mode' in given || old.mode === undefined
+    ? given
+    : { ...given, mode: old.mode, storedMode: old.storedMode }
   const { digest, localCid, changedAt, earlier = [], isMount } = old
   if (entry.isFolder) return { changedAt, isMount, ...entry }
   if (old.cid === entry.cid && (entry.digest ?? digest) === (digest ?? entry.digest)) {

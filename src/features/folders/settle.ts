@@ -6,7 +6,7 @@ import { isSameVersion, markOf } from '../../content/versions/ancestry.ts'
 import { nodeAt, type TreeNode } from '../../content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../content/versions/names.ts'
 import { type BaseEntry, type FolderRecord, seenIn, type SentEntry, successorEntry } from './record.ts'
-import type { Comparison, PlanInput } from './types.ts'
+import type { Comparison, NextRecord, PlanInput } from './types.ts'
 
 export function sentEntry ({ local, hashed }: Comparison, path: string, storedAt = path): SentEntry {
   const cid = hashed.entries.get(path)
@@ -47,7 +47,7 @@ export interface StoredVersion {
 /** Returns the record after a publish. `next` and `sent` come from its plan, and `before` is the record until now. */
 export async function recordVersion (
   before: FolderRecord,
-  { next, sent }: { readonly next: FolderRecord, readonly sent: readonly SentEntry[] },
+  { next: { modes, ...next }, sent }: { readonly next: NextRecord, readonly sent: readonly SentEntry[] },
   { version, root, previous, isWhole, readOf }: StoredVersion
 ): Promise<FolderRecord> {
   const [base, mark] = [new Map(next.base), markOf(version)]
@@ -64,7 +64,9 @@ export async function recordVersion (
       cid,
       digest,
       localCid: isStable && localCid !== cid ? localCid : undefined,
-      version: mark
+      version: mark,
+      mode: modes?.get(path)?.mode,
+      storedMode: modes?.get(path)?.storedMode
     }
     base.set(path, successorEntry(before.base.get(path), entry))
   }

@@ -1,7 +1,7 @@
 /** Finds the local paths of a folder in the name, and in its earlier versions. */
-import { pathBelow, splitPath } from '../../content/ipfs/dag/path-below.ts'
+import { parentsOf, pathBelow, splitPath } from '../../content/ipfs/dag/path-below.ts'
 import { foldedName } from '../../content/ipfs/dag/portable-names.ts'
-import { nodeAt, StoredNode, type TreeNode } from '../../content/versions/merge/nodes.ts'
+import { haveSameStoredBytes, nodeAt, StoredNode, type TreeNode } from '../../content/versions/merge/nodes.ts'
 import { type BaseEntry, replacementsIn } from './record.ts'
 import type { Comparison } from './types.ts'
 
@@ -18,10 +18,24 @@ function memoized<T> (compute: (key: string) => T): (key: string) => T {
   }
 }
 
+/** Returns the old path of each moved file, and of each folder that was renamed with it. */
+function formerPathsOf ({ moves, carried, missing }: Comparison): ReadonlyMap<string, string> {
+  const paths = new Map([...carried, ...moves])
+  for (const [path, from] of carried) {
+    const old = [...parentsOf(from)]
+    for (const [depth, folder] of [...parentsOf(path)].entries()) {
+      const former = old[depth]
+      if (former !== undefined && missing.has(former) && !paths.has(folder)) paths.set(folder, former)
+    }
+  }
+  return paths
+}
+
 export class StoredView {
   readonly #input: Comparison
   readonly #root: TreeNode
   readonly #wasReplaced: ReturnType<typeof replacementsIn>
+  #formerPaths: ReadonlyMap<string, string> | undefined
 
   /** `root` is the current version, or the merge of all heads. */
   constructor (input: Comparison, root: TreeNode) {
@@ -58,11 +72,28 @@ export class StoredView {
     return (await this.#namesIn(folder)).entries?.get(name)
   }
 
+  /** Returns the entry at a local path, or else at the path from which the user has moved the file or folder. */
+  async replacedBy (path: string): Promise<TreeNode | undefined> {
+    const from = (this.#formerPaths ??= formerPathsOf(this.#input)).get(path)
+    return await this.nodeOf(path) ?? (from === undefined ? undefined : await this.nodeOf(from))
+  }
+
+  /** Returns true if a stored file has the bytes that the base has recorded for a local path. */
+  async hasBytesOf (node: StoredNode, path: string, entry: BaseEntry): Promise<boolean> {
+    const { local, signal } = this.#input
+    if (await local.isSameFile(node, entry)) return true
+    if (!local.isEncrypted || entry.mode === undefined) return false
+    // A change of the mode gives the same ciphertext another CID.
+    const recorded = (await this.earlierAt(path)).find(({ cid }) => cid.toString() === entry.cid)
+    return recorded !== undefined
+      && await haveSameStoredBytes(node, recorded).catch(() => signal.throwIfAborted()) === true
+  }
+
   /** Returns true if the name has, at this path, the file or folder that the base has recorded. */
   async hasRecorded (path: string, entry: BaseEntry): Promise<boolean> {
     const node = await this.nodeOf(path)
     if (entry.isFolder) return await node?.entries() !== undefined
-    return node instanceof StoredNode && await this.#input.local.isSameFile(node, entry)
+    return node instanceof StoredNode && await this.hasBytesOf(node, path, entry)
   }
 
   /** Returns the distinct entries that the kept versions have at a path. A version that cannot be read has none. */

@@ -5,7 +5,7 @@ import type { StoredNode, TreeNode } from '../../content/versions/merge/nodes.ts
 import type { Copy } from '../../content/versions/merge/three-way.ts'
 import type { NameState, NameVersion, PathMove } from '../../content/versions/names.ts'
 import type { HashedTree, LocalTree } from './local-tree.ts'
-import type { Base, FolderRecord, RecordOrigin, SentEntry } from './record.ts'
+import type { AgreedModes, Base, FolderRecord, RecordOrigin, SentEntry } from './record.ts'
 import type { Survey } from './survey.ts'
 
 export const confirmable = [
@@ -90,6 +90,8 @@ export interface PendingEntry {
 
 /** The changes of a sync to the local folder, in the order in which they are made. */
 export interface Incoming {
+  /** The entries that stay, and get another mode. */
+  readonly modes: ReadonlyArray<{ readonly path: string, readonly mode: number, readonly isFolder: boolean }>
   readonly removedFiles: readonly string[]
   /** Each folder comes before its parent. */
   readonly removedFolders: readonly string[]
@@ -101,6 +103,11 @@ export interface Incoming {
   /** The entries whose case someone has changed, on a disk that ignores it. Each comes before its parent. */
   readonly respellings: ReadonlyArray<PathMove & { readonly isFolder: boolean }>
   readonly pending: readonly PendingEntry[]
+}
+
+export interface NextRecord extends FolderRecord {
+  /** The modes that the entries of `sent` get in the base. They were read before the upload. */
+  readonly modes?: ReadonlyMap<string, AgreedModes> | undefined
 }
 
 export interface DetailedPlan {
@@ -128,7 +135,7 @@ export interface DetailedPlan {
   readonly incoming: Incoming
   readonly decisions: readonly Decision[]
   /** The record once the version exists. `recordVersion` adds the entries of `sent` to it. */
-  readonly next: FolderRecord
+  readonly next: NextRecord
   readonly sent: readonly SentEntry[]
 }
 
@@ -151,4 +158,5 @@ export interface Outline
   /** The local files that come back although the name has lost them. */
   readonly returning: readonly string[]
   readonly isNameEmpty?: boolean
+  readonly modes?: NextRecord['modes']
 }

@@ -88,17 +88,20 @@ export async function archiveOf (
   const { zipOf } = await import('../../../src/api/zip.ts')
   return await zipOf(cid, name, {
     listsUpperBounds: client.encryption !== undefined,
-    async *list (folder) {
+    async list (folder) {
       const node = folder === cid && entries !== undefined
-        ? { kind: 'directory', entries } as const
+        ? { kind: 'directory', entries, mode: undefined, mtime: undefined } as const
         : await client.get(folder, { signal, timeout: 0 })
       if (node.kind !== 'directory') throw new Error(`${folder} is not a folder`)
-      for await (const entry of node.entries) yield { ...entry, isDirectory: entry.type === 'directory' }
+      const listed = async function* () {
+        for await (const entry of node.entries) yield { ...entry, isDirectory: entry.type === 'directory' }
+      }
+      return { mode: node.mode, mtime: node.mtime, entries: listed() }
     },
-    async *read (file) {
+    async read (file) {
       const node = await client.get(file, { signal, timeout: 0 })
       if (node.kind === 'directory') throw new Error(`${file} was listed as a file, but is a folder`)
-      yield* node.kind === 'file' ? node.content : [bytesOfName(node.target)]
+      return node.kind === 'file' ? node : { mtime: node.mtime, content: [bytesOfName(node.target)] }
     }
   })
 }

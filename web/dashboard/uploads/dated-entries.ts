@@ -2,7 +2,6 @@
 import type { ClusterClient, UploadEntry } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { attributeSettingsOf } from '../../../src/content/versions/attribute-settings.ts'
-import { settingsOf } from '../../../src/content/versions/history.ts'
 import { contentOf, validEntriesOf } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameSource, NameState } from '../../../src/content/versions/names.ts'
 import { blockReader, type CidAt } from '../content/blocks.ts'
@@ -25,8 +24,7 @@ export async function datedEntries (
   { cidAt, signal }: AbortOptions & { readonly cidAt: CidAt }
 ): Promise<{ readonly entries: readonly UploadEntry[], readonly preserveMtime: true | undefined }> {
   const [blockGet, { content }] = [blockReader(client, { signal }), state.current]
-  // Content that cannot be read must not prevent the upload that replaces it.
-  const { storesMtime } = await attributeSettingsOf(state, blockGet, { signal }).catch(() => settingsOf(state))
+  const { storesMtime } = await attributeSettingsOf(state, blockGet, { signal })
   const entries: UploadEntry[] = []
   for (const entry of given) {
     const stored = kind === 'edit' && entry.kind === 'directory' ? await cidAt(content, entry.path) : undefined

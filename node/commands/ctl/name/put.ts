@@ -17,6 +17,7 @@ import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { attributeWarnings, resolveAttributes } from '../../../folders/send/attributes.ts'
 import { isSite } from '../../../folders/send/site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from '../../../folders/send/source.ts'
+import { StoredAttributes } from '../../../folders/send/stored-attributes.ts'
 import { command, type CommandContext, repeated, toggle, UsageError, type Values } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
@@ -163,6 +164,7 @@ async function run (context: Context): Promise<void> {
   requireRecipients(context, cipher, state)
   const attributes = await resolveAttributes(context, flags, state)
   const { walk, sources, scopes } = await openSources(context, paths, state, attributes.flags)
+  const modes = sources.map(({ content }) => [content, new StoredAttributes(content, attributes)] as const)
   const { name, suggestion } = state === undefined
     ? await nameToCreate(context, text, { isConfirmed: flags.yes, isDryRun: flags.dryRun })
     : { name: state.name, suggestion: '' }
@@ -198,6 +200,13 @@ async function run (context: Context): Promise<void> {
       keepBoth = !asks || await askToReplace(context, replacedPaths(placements), isCompared) === 'keep'
       if (keepBoth) placements = (await plan(context, sources, target, before, true)).placements
       for (const key of keys) approved.add(key)
+    }
+    const stored = before && new StoredPaths(context, before.current)
+    for (const [content, each] of modes) {
+      const paths = new Map(
+        placements.flatMap(({ found, ...at }) => at.content === content ? [[found.relative, at.path]] : [])
+      )
+      each.sources = { replacedBy: async (path) => await stored?.nodeAt(paths.get(path) ?? path) }
     }
     const prepared = editOf(context, name, placements, before)
     const check = async (published: NameVersion): Promise<void> => {

@@ -1,7 +1,7 @@
 /** Converts the result of a merge into an edit of the current version. */
 import { pathBelow } from '../../ipfs/dag/path-below.ts'
 import type { PathMove } from '../names.ts'
-import { type Entries, isIdentical, namesIn, type TreeNode } from './nodes.ts'
+import { type Entries, isIdentical, modeIn, namesIn, type TreeNode } from './nodes.ts'
 
 export interface Addition {
   readonly path: string
@@ -58,7 +58,12 @@ export async function planEdit (current: Entries, wanted: Entries, options: Plan
       if (isIdentical(from, to)) continue
       const now = from && await to?.entries()
       const old = now && await from?.entries()
-      if (old !== undefined && now !== undefined) {
+      if (old !== undefined && now !== undefined && to !== undefined) {
+        // An entry for a folder that exists replaces its attributes.
+        const mode = await modeIn(to)
+        if (mode !== undefined && mode !== await modeIn(from)) {
+          additions.push({ path, node: to.origin ?? to, isFolder: true })
+        }
         await compare(oldPath, path, old, now)
         continue
       }

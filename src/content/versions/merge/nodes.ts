@@ -21,6 +21,8 @@ export interface TreeNode {
   readonly cid?: CID | undefined
   /** The folder whose mode and modification time a merged folder takes. */
   readonly origin?: TreeNode | undefined
+  /** Set for a merged file that has the bytes of `cid`, and the mode of the other side. */
+  readonly newMode?: number | undefined
   /** Returns the entries of a folder, or undefined for anything else. */
   readonly entries: () => Promise<Entries | undefined>
 }
@@ -32,7 +34,7 @@ export const folderOf = (entries: Entries, origin?: TreeNode): TreeNode => ({
 
 /** Returns true if both nodes are missing, or if they are known to be equal without reading them. */
 export const isIdentical = (one: TreeNode | undefined, other: TreeNode | undefined): boolean =>
-  one === other || one?.cid?.equals(other?.cid) === true
+  one === other || (one?.cid?.equals(other?.cid) === true && one.newMode === other?.newMode)
 
 /** Returns the names of the entries of all given folders, sorted. */
 export const namesIn = (...folders: ReadonlyArray<Entries | undefined>): readonly string[] =>
@@ -72,11 +74,14 @@ export class StoredNode implements TreeNode, Linked {
   readonly cid: CID
   readonly size: number
   readonly blockGet: BlockGet
+  readonly newMode: number | undefined
   #entries: Promise<Entries | undefined> | undefined
+  #mode: number | undefined
 
   /** `blockGet` must have its own abort signal. */
-  constructor ({ cid, size }: Linked, blockGet: BlockGet) {
+  constructor ({ cid, size }: Linked, blockGet: BlockGet, newMode?: number) {
     this.cid = cid
+    this.newMode = newMode
     this.size = size
     this.blockGet = blockGet
   }
@@ -85,8 +90,15 @@ export class StoredNode implements TreeNode, Linked {
     return this.cid.code === dagPb.code ? await (this.#entries ??= this.#readEntries()) : undefined
   }
 
+  /** Needs no request once the entries have been read. */
+  async mode (): Promise<number | undefined> {
+    await validEntriesOf(this)
+    return this.newMode ?? this.#mode
+  }
+
   async attributes (): Promise<EntryAttributes> {
-    return this.cid.code === dagPb.code ? attributesIn(this.cid, await this.#read(this.cid, {})) : {}
+    const stored = this.cid.code === dagPb.code ? attributesIn(this.cid, await this.#read(this.cid, {})) : {}
+    return this.newMode === undefined ? stored : { ...stored, mode: this.newMode }
   }
 
   /** Returns undefined for a folder. */
@@ -111,6 +123,7 @@ export class StoredNode implements TreeNode, Linked {
 
   async #readEntries (): Promise<Entries | undefined> {
     const node = await this.#decode()
+    this.#mode = node.kind === 'symlink' ? undefined : node.metadata?.mode
     if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
     const entries = new Map<string, StoredNode>()
     for await (const { name, cid, size } of directoryLinks(node, this.#read, {})) {
@@ -121,6 +134,12 @@ export class StoredNode implements TreeNode, Linked {
     }
     return entries
   }
+}
+
+/** Returns the mode of a stored entry, or of the one from which a merged folder takes it. */
+export async function modeIn (node: TreeNode | undefined): Promise<number | undefined> {
+  const stored = node?.origin ?? node
+  return stored instanceof StoredNode ? await stored.mode() : undefined
 }
 
 /** Returns the top folder or the file of a version. `blockGet` must have its own abort signal. */

@@ -5,7 +5,7 @@
 import { mapInOrder } from '../../../base/async/concurrently.ts'
 import { pathBelow } from '../../ipfs/dag/path-below.ts'
 import { copyFinder, type CopyLabel, placeCopy } from './copy-name.ts'
-import { type Entries, folderOf, isIdentical, namesIn, type TreeNode } from './nodes.ts'
+import { type Entries, folderOf, isIdentical, modeIn, namesIn, StoredNode, type TreeNode } from './nodes.ts'
 
 export interface Sides<T> {
   readonly base: T | undefined
@@ -29,6 +29,13 @@ export interface Copy {
 export interface Merged {
   readonly entries: Entries
   readonly copies: readonly Copy[]
+}
+
+/** Returns the side whose mode a merged entry takes. That is ours, unless only they have changed the stored mode. */
+async function modeSide ({ base, ours, theirs }: Sides<TreeNode>): Promise<TreeNode | undefined> {
+  const former = await modeIn(base)
+  if (former === undefined || (await modeIn(theirs) ?? former) === former) return ours
+  return await modeIn(ours) === former ? theirs : ours
 }
 
 class Merge {
@@ -85,7 +92,7 @@ class Merge {
     if (isRemoved && entries.size === 0) return files
     return folders.ours === undefined
       ? [...files, folderOf(entries, nodes.theirs)]
-      : [folderOf(entries, nodes.ours), ...files]
+      : [folderOf(entries, await modeSide(nodes)), ...files]
   }
 
   async #files ({ base, ours, theirs }: Sides<TreeNode>): Promise<readonly TreeNode[]> {
@@ -94,7 +101,12 @@ class Merge {
       : await this.#isSame(ours, base)
       ? [theirs]
       : [ours, theirs]
-    return files.filter((file) => file !== undefined)
+    const [kept, second] = files
+    if (!(kept instanceof StoredNode) || second !== undefined) return files.filter((file) => file !== undefined)
+    const side = await modeSide({ base, ours, theirs })
+    const mode = side === kept || !(theirs instanceof StoredNode) ? undefined : await modeIn(side)
+    const own = mode === undefined ? undefined : await kept.mode()
+    return [own === undefined || own === mode ? kept : new StoredNode(kept, kept.blockGet, mode)]
   }
 
   async #isSame (one: TreeNode | undefined, other: TreeNode | undefined): Promise<boolean> {

@@ -12,12 +12,8 @@ const folder = (name: string): ZipEntry => ({ name, cid: 'root', size: 0n, isDir
 
 /** A source in which every folder has these entries, and every file has three bytes. */
 const sourceOf = (...entries: readonly ZipEntry[]): ZipSource => ({
-  async *list () {
-    yield* entries
-  },
-  async *read () {
-    yield Uint8Array.of(1, 2, 3)
-  }
+  list: async () => await Promise.resolve({ entries }),
+  read: async () => await Promise.resolve({ content: [Uint8Array.of(1, 2, 3)] })
 })
 
 test('has the announced size, and keeps every file inside the folder', async () => {

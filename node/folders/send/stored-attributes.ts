@@ -1,0 +1,70 @@
+/** Decides which attributes of a local entry count as a change, and which mode its upload gets. */
+import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
+import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
+import { modeIn } from '../../../src/content/versions/merge/nodes.ts'
+import type { ModeSources } from '../../../src/features/folders/local-tree.ts'
+import { noAccess } from '../../../src/features/folders/modes.ts'
+import { lacksModes, modeAt } from '../disk/modes.ts'
+import type { ResolvedAttributes } from './attributes.ts'
+import type { LocalContent } from './content.ts'
+
+export class StoredAttributes {
+  /** A plan sets this before each upload. */
+  sources: ModeSources = { replacedBy: async () => await Promise.resolve(undefined) }
+  readonly #content: LocalContent
+  readonly #attributes: ResolvedAttributes
+  readonly #modes = new Map<string, number | undefined>()
+
+  /** Makes the entries and the metadata of `content` follow these rules. */
+  constructor (content: LocalContent, attributes: ResolvedAttributes) {
+    this.#content = content
+    this.#attributes = attributes
+    const [entries, metadataOf] = [content.entries.bind(content), content.metadataOf.bind(content)]
+    content.metadataOf = (path) => this.#compared(path, metadataOf(path))
+    if (attributes.flags.preserveMode !== true) return
+    content.entries = (options) => this.#withModes(entries(options), options?.isUpload !== false)
+  }
+
+  /** Returns the mode that an entry had at the first call, if the name stores modes and the disk has them. */
+  modeOf (path: string): number | undefined {
+    if (this.#attributes.flags.preserveMode !== true) return undefined
+    return this.#modes.getOrInsertComputed(path, () => modeAt(this.#content.pathOf(path)))
+  }
+
+  /** Leaves out the keys of the attributes in which an unchanged entry may differ from the stored one. */
+  #compared (path: string, metadata: FileMetadata): FileMetadata {
+    const { flags: { preserveMode }, hasDefaultTimes } = this.#attributes
+    const isInvented = preserveMode === true && lacksModes(this.#content.pathOf(path))
+    const { mode = this.modeOf(path) === 0 ? noAccess : undefined, mtime } = metadata
+    return {
+      ...'mode' in metadata && !isInvented && { mode },
+      ...'mtime' in metadata && !hasDefaultTimes && { mtime }
+    }
+  }
+
+  async *#withModes (entries: AsyncIterable<UploadEntry>, isUpload: boolean): AsyncGenerator<UploadEntry> {
+    for await (const entry of entries) {
+      if (entry.kind === 'symlink') yield entry
+      else if (lacksModes(this.#content.pathOf(entry.path))) {
+        yield { ...entry, mode: isUpload ? await this.#keptMode(entry) : undefined }
+      } else {
+        const inherited = isUpload ? this.sources.inherited?.get(entry.path) : undefined
+        yield { ...entry, mode: inherited ?? (entry.mode === 0 ? noAccess : entry.mode) }
+      }
+    }
+  }
+
+  /** Returns the mode of the stored entry that an upload replaces. Windows knows only whether a file is read-only. */
+  async #keptMode ({ path, kind, mode }: UploadEntry): Promise<number | undefined> {
+    // Content that cannot be read must not prevent the upload that replaces it.
+    const stored = await this.sources.replacedBy(path).then(async (node) =>
+      (await node?.entries() !== undefined) === (kind === 'directory') ? await modeIn(node) : undefined
+    ).catch(() => undefined)
+    if (kind === 'directory') return isWindowsFolderMode(stored) ? undefined : stored
+    if (process.platform !== 'win32') return stored
+    // Up to 0.5.0, each writable file from Windows had the mode 0666.
+    const real = stored === 0o666 ? undefined : stored
+    return mode === undefined ? real : (real ?? mode) & ~0o222
+  }
+}
