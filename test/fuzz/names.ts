@@ -42,7 +42,8 @@ const record: StoredRecord = {
       cid: 'bafkqaaa',
       digest: '0:x',
       version: { author: 'a', number: 1, line: 'l' },
-      mtime: 5,
+      mode: 0o600,
+      storedMode: 0o644,
       earlier: ['e']
     }]
   ])

@@ -171,6 +171,7 @@ export async function publishChange (
     {
       ...options,
       encryption,
+      preserveMode: dated?.preserveMode,
       preserveMtime: dated?.preserveMtime,
       share: latest?.current.shared,
       replaces: headsOf(latest).map(({ cid }) => cid)

@@ -195,10 +195,14 @@ class Download {
     await listing.catch(() => {})
     const hasWindowsModes = isWindowsFolderMode(node.mode)
     const [{ base }, stored] = [this.#options, hasWindowsModes ? undefined : node.mode]
-    const local = base?.merges === true && stored !== undefined ? entry.folder.find(entry) : undefined
+    const local = base?.merges === true ? entry.folder.find(entry) : undefined
     const received = base === undefined ? stored : base.modeFor(local, stored)
-    // A folder that keeps its own mode must be writable during the download too.
-    const metadata = { mode: received ?? (local && Number(local.stats.mode)), mtime: node.mtime }
+    const metadata = {
+      // A folder that keeps its own mode must be writable during the download too.
+      mode: received ?? (stored === undefined ? undefined : local && Number(local.stats.mode)),
+      // A merge tells a deleted file from a restored backup by the date of its folder, which therefore stays.
+      mtime: local === undefined ? node.mtime : undefined
+    }
     const names = listed.map(({ name }) => name)
     const create = async () => await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
     const placed = await this.#updater.openFolder(entry, { metadata, names }, create)

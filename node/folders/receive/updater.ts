@@ -156,7 +156,10 @@ export class Updater {
   needsMetadata (path: string, metadata: FileMetadata): boolean {
     if (this.#options.isDryRun || (metadata.mode ?? metadata.mtime) === undefined) return false
     const local = localEntryAt(path)
-    return local === undefined || !hasMetadata(local, metadata)
+    // `sync` has removed the folders that the user has renamed.
+    return local === undefined
+      ? this.#options.base?.movedFolders.includes(join(path)) !== true
+      : !hasMetadata(local, metadata)
   }
 
   /** Throws LocalChangeError if a folder or one of its parents has become a link, which would redirect a write. */

@@ -58,8 +58,9 @@ export async function resolveAttributes (
     preserveMode: preserveMode ?? (inherited.storesMode || undefined),
     preserveMtime: preserveMtime ?? (inherited.storesMtime || undefined)
   }
-  // A server that reports a setting can store attributes.
-  if (storesAttributes(asked) && (recorded.storesMode ?? recorded.storesMtime) === undefined) {
+  // An inherited setting needs no further requests, because a server that reports one can store attributes.
+  const isAble = (recorded.storesMode ?? recorded.storesMtime) !== undefined
+  if (storesAttributes(isAble ? { preserveMode, preserveMtime } : asked)) {
     requireAbility(context, release ?? await releaseOf(context), lacking, storingAttributes)
   }
   const flags = takesDefault ? { preserveMode: preserveMode ?? true, preserveMtime: preserveMtime ?? true } : asked

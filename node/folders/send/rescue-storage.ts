@@ -9,6 +9,7 @@ import { encodeAttributes } from '../../../src/content/adder/attributes.ts'
 import { cidMaker } from '../../../src/content/adder/cid-maker.ts'
 import { FolderEdit } from '../../../src/content/adder/folder-edit.ts'
 import { carBytes } from '../../../src/content/ipfs/dag/car-writer.ts'
+import { settingsOf } from '../../../src/content/versions/history.ts'
 import { utcDate } from '../../../src/content/versions/merge/copy-name.ts'
 import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import { nameNotFound, type NameState, type NameVersion } from '../../../src/content/versions/names.ts'
@@ -49,6 +50,9 @@ function unlessShort (error: unknown): void {
   if (!isShortUpload(error)) throw error
 }
 
+/** The files leave their folders, whose modes may have protected them. So the folder around them is private. */
+const topMode = (state: NameState): number | undefined => settingsOf(state).storesMode === true ? 0o700 : undefined
+
 /** Adds a pin. Only its folders are uploaded, because the holders of the current version have the files. */
 async function addPin (
   { client, signal }: ClientContext,
@@ -59,7 +63,10 @@ async function addPin (
   const [folder, blocks] = [new FolderEdit(), [] as Block[]]
   // The date makes the CID differ from that of any other pin with the same files, whose owner might remove it.
   const mtimeNs = BigInt(Date.parse(utcDate(Date.now()))) * 1_000_000n
-  await folder.addFolder('', encodeAttributes({ kind: 'directory', mtimeNs }, { preserveMtime: true }))
+  await folder.addFolder(
+    '',
+    encodeAttributes({ kind: 'directory', mode: topMode(state), mtimeNs }, { preserveMode: true, preserveMtime: true })
+  )
   for (const [path, { cid, size }] of files) await folder.addFile(path, { cid, size })
   const { cid } = await folder.finish(
     (block) => void blocks.push(block),
@@ -92,7 +99,8 @@ function inPins (context: ClientContext, state: NameState): RescueStorage {
   }
 }
 
-async function* uploadsOf (files: Files): AsyncGenerator<UploadEntry> {
+async function* uploadsOf (files: Files, mode: number | undefined): AsyncGenerator<UploadEntry> {
+  if (mode !== undefined) yield { kind: 'directory', path: '', mode }
   for (const [path, node] of files) yield await entryOf({ path, node, isFolder: false }, true)
 }
 
@@ -109,14 +117,19 @@ function inNames (context: ClientContext, state: NameState): RescueStorage {
         requireHeld: async () => await requireHeld(current)
       })),
     add: async (name, files) => {
-      const result = await sendVersion(context, name, () => ({ kind: 'folder', entries: uploadsOf(files) }), {
-        replaces: [],
-        size: [...files.values()].reduce((sum, { size }) => sum + size, 0),
-        // The files are copied as they are stored. The server refuses a plaintext file in an encrypted name.
-        recipientsHash: state.current.recipientsHash,
-        preserveMode: true,
-        preserveMtime: true
-      }).catch(unlessShort)
+      const result = await sendVersion(
+        context,
+        name,
+        () => ({ kind: 'folder', entries: uploadsOf(files, topMode(state)) }),
+        {
+          replaces: [],
+          size: [...files.values()].reduce((sum, { size }) => sum + size, 0),
+          // The files are copied as they are stored. The server refuses a plaintext file in an encrypted name.
+          recipientsHash: state.current.recipientsHash,
+          preserveMode: true,
+          preserveMtime: true
+        }
+      ).catch(unlessShort)
       const version = result?.version ?? (await findName(context, name))?.current
       if (version === undefined) throw nameNotFound(name)
       await requireHeld(version)

@@ -35,10 +35,11 @@ export class StoredAttributes {
   /** Leaves out the keys of the attributes in which an unchanged entry may differ from the stored one. */
   #compared (path: string, metadata: FileMetadata): FileMetadata {
     const { flags: { preserveMode }, hasDefaultTimes } = this.#attributes
-    const isInvented = preserveMode === true && lacksModes(this.#content.pathOf(path))
+    // A link has no mode either.
+    const hasNone = preserveMode === true && this.modeOf(path) === undefined
     const { mode = this.modeOf(path) === 0 ? noAccess : undefined, mtime } = metadata
     return {
-      ...'mode' in metadata && !isInvented && { mode },
+      ...'mode' in metadata && !hasNone && { mode },
       ...'mtime' in metadata && !hasDefaultTimes && { mtime }
     }
   }

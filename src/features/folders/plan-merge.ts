@@ -20,12 +20,13 @@ import type { Comparison, Outline } from './types.ts'
 
 /** Returns the entries of the name, with its conflicts merged in memory. */
 async function headsOf (
-  { state, open, hashed, signal }: Comparison
+  { state, open, hashed, signal }: Comparison,
+  current: StoredNode
 ): Promise<{ entries: Entries, copies: readonly Copy[] }> {
   if (state.conflicts.length > 0) {
     return await previewMerge((version) => open(version, hashed.folderBlocks), state, signal)
   }
-  const entries = await open(state.current, hashed.folderBlocks).entries()
+  const entries = await current.entries()
   if (entries !== undefined) return { entries, copies: [] }
   throw new CodedError(`${JSON.stringify(state.name)} is a single file, so no folder can be merged into it`, {
     errorCode: 'edit_refused'
@@ -67,8 +68,9 @@ async function* unseenPaths (input: Comparison, folder: TreeNode, parent = ''): 
 
 export async function planMerge (input: Comparison): Promise<Outline> {
   const { local, hashed, state, options, present, changed } = input
-  const heads = await headsOf(input)
-  const before = folderOf(heads.entries)
+  const current = input.open(state.current, hashed.folderBlocks)
+  const heads = await headsOf(input, current)
+  const before = folderOf(heads.entries, current)
   const stored = new StoredView(input, before)
   const unchanged = [...hashed.entries.keys()].filter((path) => !changed.has(path))
   await readParents(before, [...changed, ...unchanged.filter((path) => !isInStep(present.get(path), state))])

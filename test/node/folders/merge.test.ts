@@ -119,7 +119,8 @@ it('leaves the base alone in a dry run, and in a get of an older version', async
   expect(await ben.publish()).toContain('is unchanged')
   await ben.update()
   await ben.succeed('get', '--update', `photos@${old}`, '-o', ben.folder)
-  await ben.publish()
+  // The file has its old date again.
+  await ben.publish('--confirm', 'older')
   expect(await family.files()).toEqual({ ...first, c: 'three' })
 })
 

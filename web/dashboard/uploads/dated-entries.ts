@@ -1,4 +1,4 @@
-/** Prepares an upload to a published name, so that the name keeps the dates of its files and folders. */
+/** Prepares an upload to a published name, so that the name keeps the dates and modes of its files and folders. */
 import type { ClusterClient, UploadEntry } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { attributeSettingsOf } from '../../../src/content/versions/attribute-settings.ts'
@@ -14,24 +14,34 @@ const withDate = (entry: UploadEntry): UploadEntry =>
     : entry
 
 /**
- * Gives each file its modification time if the name stores those. An edit also loses its entries for the folders that
- * exist already, because such an entry would clear the folder's attributes.
+ * Gives each file its modification time if the name stores those. A browser knows no modes, so an entry keeps that of
+ * the one that it replaces. An edit also loses its entries for the folders that exist already, because such an entry
+ * would clear the folder's attributes.
  */
 export async function datedEntries (
   client: ClusterClient,
   state: NameState,
   { kind, entries: given }: Exclude<NameSource<readonly UploadEntry[]>, { readonly kind: 'path' }>,
   { cidAt, signal }: AbortOptions & { readonly cidAt: CidAt }
-): Promise<{ readonly entries: readonly UploadEntry[], readonly preserveMtime: true | undefined }> {
+): Promise<{ readonly entries: readonly UploadEntry[] } & Record<'preserveMode' | 'preserveMtime', true | undefined>> {
   const [blockGet, { content }] = [blockReader(client, { signal }), state.current]
-  const { storesMtime } = await attributeSettingsOf(state, blockGet, { signal })
+  const { storesMode, storesMtime } = await attributeSettingsOf(state, blockGet, { signal })
+  const find = async (path: string) => kind === 'file' ? content : await cidAt(content, path)
   const entries: UploadEntry[] = []
   for (const entry of given) {
-    const stored = kind === 'edit' && entry.kind === 'directory' ? await cidAt(content, entry.path) : undefined
-    if (stored !== undefined && await validEntriesOf(contentOf({ content: stored, size: 0 }, blockGet)) !== undefined) {
-      continue
-    }
-    entries.push(storesMtime === true ? withDate(entry) : entry)
+    const isFolder = entry.kind === 'directory'
+    const isEdited = kind === 'edit' && isFolder
+    const finding = storesMode || isEdited ? find(entry.path) : undefined
+    const stored = await finding?.then(async (cid) => {
+      const node = cid === undefined ? undefined : contentOf({ content: cid, size: 0 }, blockGet)
+      return (await validEntriesOf(node) !== undefined) === isFolder ? node : undefined
+    }).catch((error: unknown) => {
+      // Content that cannot be read must not prevent the upload that replaces it.
+      if (kind === 'edit') throw error
+    })
+    if (isEdited && stored !== undefined) continue
+    const mode = storesMode ? await stored?.mode() : undefined
+    entries.push({ ...storesMtime ? withDate(entry) : entry, ...mode !== undefined && { mode } })
   }
-  return { entries, preserveMtime: storesMtime || undefined }
+  return { entries, preserveMode: storesMode || undefined, preserveMtime: storesMtime || undefined }
 }

@@ -24,6 +24,30 @@ test('has the announced size, and keeps every file inside the folder', async () 
   expect(new Set(text.match(/\._\/[._ab]+/g))).toEqual(new Set(['._/._', '._/.._a', '._/.._b']))
 })
 
+test('has the stored dates and modes, as far as the format can represent them', async () => {
+  const seconds = new Date(2020, 4, 17, 10, 30, 20).getTime() / 1000
+  const stored = { dated: { mode: 0o4750, mtime: seconds }, early: { mode: 0o600, mtime: -5 } }
+  const { content } = await zipOf('root', 'x', {
+    list: async () =>
+      await Promise.resolve({
+        mode: 0o700,
+        mtime: seconds,
+        entries: ['dated', 'early'].map((cid) => ({ ...file(cid), cid }))
+      }),
+    read: async (cid) =>
+      await Promise.resolve({ ...stored[cid === 'dated' ? cid : 'early'], content: [Uint8Array.of(1, 2, 3)] })
+  })
+  const bytes = await bytesOf(content)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const index = [...bytes.keys()].filter((at) => at + 46 <= bytes.length && view.getUint32(at, true) === 0x02014b50)
+  const [date, time] = [40 << 9 | 5 << 5 | 17, 10 << 11 | 30 << 5 | 10]
+  expect(index.map((at) => [14, 12, 40].map((offset) => view.getUint16(at + offset, true)))).toEqual([
+    [date, time, 0o40700],
+    [date, time, 0o100750],
+    [1 << 5 | 1, 0, 0o100600]
+  ])
+})
+
 /** Returns the names that the entries of a folder get in its archive. */
 async function namesInArchive (names: readonly string[]): Promise<readonly string[]> {
   const paths: string[] = []

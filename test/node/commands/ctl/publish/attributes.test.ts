@@ -6,7 +6,7 @@ import { expect, it, vi } from 'vitest'
 import { forbidden } from '../../../../../src/api/errors.ts'
 import type { IpfsConnector } from '../../../../../src/model/blocks/connector.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'
-import { publisher } from './publisher.ts'
+import { publisher, withoutAttributes } from './publisher.ts'
 
 const files = { empty: '', small: randomBytes(100_000), 'sub/large': randomBytes(600_000), 'sub/text': 'text' }
 const paths = [...Object.keys(files), 'sub', '']
@@ -53,7 +53,7 @@ async function open () {
 it('stores no bytes again for --preserve-mtime, and keeps the dates in a run without it', async () => {
   const { publish, succeed, connector, times, add } = await open()
   const storedBytes = spyOnStoredBytes(connector)
-  await publish()
+  await publish({}, ...withoutAttributes)
   expect(storedBytes()).toBeGreaterThan(700_000)
   expect((await publish({}, '--preserve-mtime')).version).toMatchObject({ stores_mtime: true })
   expect(storedBytes()).toBeLessThan(5000)
@@ -72,7 +72,7 @@ it('stores no bytes again for --preserve-mtime, and keeps the dates in a run wit
 
 it('keeps each setting through edits and rollbacks, until it is turned off', async () => {
   const { publish, run, succeed, names, entry, add, folder } = await open()
-  const plain = await publish()
+  const plain = await publish({}, ...withoutAttributes)
   await publish({}, '--preserve-mtime', '--preserve-mode')
   await succeed('name', 'mv', 'docs', 'small', 'moved')
   await succeed('name', 'set', 'docs', '--keep', '20')

@@ -77,7 +77,7 @@ it.for([-60_000, 35_000])('does not trust a file that had changed %i ms before i
 
 it('reads everything again if the options change, or if the cache is deleted or damaged', async () => {
   const { publish, cache } = await open()
-  await publish(files)
+  await publish(files, '--preserve-mode=false')
   expect(await publish({}, '--preserve-mode')).toMatchObject({ changed: true, read: { length: 4 } })
   await rm(cache, { recursive: true })
   expect(await publish({}, '--preserve-mode')).toMatchObject({ changed: false, read: { length: 4 }, stderr: '' })

@@ -38,7 +38,7 @@ function filesIn (root: string, below = ''): Record<string, string> {
 }
 
 async function setUp () {
-  const [all, parent] = [await publisher(), await temporaryFolder()]
+  const [all, parent] = [await publisher({ isBare: true }), await temporaryFolder()]
   const out = join(parent, 'out')
   const update = async (...args: string[]) => {
     const result = await all.run('get', '--update', '-o', out, ...args)

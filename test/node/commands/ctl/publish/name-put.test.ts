@@ -6,7 +6,7 @@ import { added, edit, type Files, folder as folderOf } from '../../../../src/con
 import { failure, publisher } from './publisher.ts'
 
 async function setUp () {
-  const tools = await publisher()
+  const tools = await publisher({ isBare: true })
   const local = (path: string): string => join(tools.folder, path)
   return {
     ...tools,

@@ -7,7 +7,7 @@ import { added, edit, type Files, folder as folderOf } from '../../../../src/con
 import { failure, publisher } from './publisher.ts'
 
 async function editor () {
-  const tools = await publisher()
+  const tools = await publisher({ isBare: true })
   const { state, folder, connector } = tools
   const content = async (): Promise<string> => (await state())?.current.content ?? ''
   return {

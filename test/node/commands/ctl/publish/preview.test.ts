@@ -32,7 +32,7 @@ it('keeps drafts out of a site, however their path is given', async () => {
 })
 
 it('skips the folders of peers, their disks and backups, as add does', async () => {
-  const { run, succeed, publish, write, folder } = await publisher()
+  const { run, succeed, publish, write, folder } = await publisher({ isBare: true })
   await write({ 'site/identity.json': '{}', 'site/service.json': '{}', 'site/format': 'a4', 'site/store-id': '7' })
   await runInProcess(runService, ['-c', join(folder, '.ipfs-cluster'), 'init', '--ipfs', 'helia'])
   // Some systems install the configuration as a link.

@@ -37,7 +37,7 @@ it('uploads nothing for an unchanged folder, and only the file for a small chang
 })
 
 it('gives the same content as a full upload after random changes', async () => {
-  const { publish, folder } = await publisher()
+  const { publish, folder } = await publisher({ isBare: true })
   const random = seeded(45)
   // The last name is not valid UTF-8.
   const segment = (): string => ['a', '.b', 'c %+"\\\n', '\xe9'][Math.floor(random() * 4)] ?? ''

@@ -26,8 +26,14 @@ interface Published {
 
 export const failure = (text: string, code = 1) => ({ code, stderr: expect.stringContaining(text) as string })
 
-/** With `hasRealClock`, the timeouts of requests pass, although the server's clock does not run. */
-export async function publisher ({ hasRealClock = false } = {}) {
+/** The flags that create a name whose CIDs follow from the bytes alone. */
+export const withoutAttributes = ['--preserve-mode=false', '--preserve-mtime=false'] as const
+
+/**
+ * With `hasRealClock`, the timeouts of requests pass, although the server's clock does not run. With `isBare`, `publish`
+ * creates the name without modes and dates.
+ */
+export async function publisher ({ hasRealClock = false, isBare = false } = {}) {
   const [cluster, folder] = [await EditingCluster.of({}), await temporaryFolder()]
   const env = { XDG_CACHE_HOME: await temporaryFolder(), XDG_STATE_HOME: await temporaryFolder() }
   const { peer, peer: { names }, connector } = cluster.at(0)
@@ -58,7 +64,8 @@ export async function publisher ({ hasRealClock = false } = {}) {
   /** Writes the files, and publishes the folder as `docs`. */
   async function publish (files: Parameters<typeof write>[0] = {}, ...flags: string[]) {
     await write(files)
-    const { code, stdout, stderr } = await run('--enc', 'json', 'publish', folder, '--name', 'docs', ...flags)
+    const all = [...isBare && await names?.get('docs') === undefined ? withoutAttributes : [], ...flags]
+    const { code, stdout, stderr } = await run('--enc', 'json', 'publish', folder, '--name', 'docs', ...all)
     expect(code, stderr).toBe(0)
     const result = JSON.parse(stdout) as Published
     return { ...result, id: result.version.cid.slice(-6), stderr }
