@@ -51,14 +51,13 @@ export interface ReadOptions {
    * @default all
    */
   readonly selection?: Pick<ReadonlySet<string>, 'has'> | undefined
+  /** Set this to false for a walk that uploads nothing. Such a walk does not report files that change. @default true */
+  readonly isUpload?: boolean
   /** Receives the entries that change or vanish during the read. @default `requireUnmodified` reports them */
   readonly onModified?: WalkOptions['onModified']
   /** Called for each file in a folder before it is opened. The file is left out if it returns true. */
   readonly skips?: ((file: Found) => boolean) | undefined
 }
-
-/** The options for a walk that uploads nothing, and therefore does not report the files that change. */
-export const withoutUpload: ReadOptions = { onModified: () => {} }
 
 /** What the records of folders make a walk leave out. */
 export interface SourceScope {
@@ -167,12 +166,10 @@ export class LocalWalk {
         }),
       paths: () => walk(path, optionsOf()),
       totals: async (options, onEntry) => await totalsAt(path, optionsOf(options), onEntry),
-      entries: (name, options) =>
-        entriesAt(
-          path,
-          name,
-          optionsOf({ onModified: (found, what) => this.#modified.set(found.path, what), ...options })
-        )
+      entries: (name, options) => {
+        const onModified: WalkOptions['onModified'] = (found, what) => this.#modified.set(found.path, what)
+        return entriesAt(path, name, optionsOf({ ...options?.isUpload !== false && { onModified }, ...options }))
+      }
     }
   }
 

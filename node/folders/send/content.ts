@@ -18,7 +18,9 @@ import {
 } from '../disk/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions, SourceScope } from '../disk/local-walk.ts'
 import { ReadLog } from '../disk/read-log.ts'
+import type { ResolvedAttributes } from './attributes.ts'
 import type { Scan } from './scan.ts'
+import { StoredAttributes } from './stored-attributes.ts'
 
 export interface EntryOptions extends ReadOptions {
   /** The stored ciphertexts to send instead of encrypting these paths again, so that their blocks are stored once. */
@@ -66,6 +68,7 @@ export class LocalContent {
   /** Encrypts each file in `entries`, if it is set. */
   encryption: Encryption | undefined
   readonly #source: LocalSource
+  #attributes: StoredAttributes | undefined
   readonly #walk: LocalWalk
   readonly #rules: UseRules
 
@@ -97,9 +100,15 @@ export class LocalContent {
     return relative === '' ? this.path : join(this.path, relative)
   }
 
-  /** Returns the mode and the time that an upload would store for a file. */
+  /** Makes `entries` and `metadataOf` follow the attribute settings of a name. */
+  useAttributes (settings: ResolvedAttributes): StoredAttributes {
+    return this.#attributes = new StoredAttributes((relative) => this.pathOf(relative), settings)
+  }
+
+  /** Returns those attributes of a file in which it must equal the stored one to count as unchanged. */
   metadataOf (relative: string): FileMetadata {
-    return this.#walk.metadataOf(this.pathOf(relative))
+    const metadata = this.#walk.metadataOf(this.pathOf(relative))
+    return this.#attributes?.compared(relative, metadata) ?? metadata
   }
 
   /** Returns true if an entry, or a folder above it, is held. */
@@ -143,7 +152,9 @@ export class LocalContent {
       if (entry.path === '' && !hasRoot) continue
       // The root has an empty name, so each path below it starts with a slash, which is removed here.
       const named = { ...entry, path: entry.path.slice(1) }
-      const read = this.log.observe(this.#guarded(named))
+      const read = this.log.observe(
+        this.#guarded(await this.#attributes?.withMode(named, options.isUpload !== false) ?? named)
+      )
       if (read.kind !== 'file') yield read
       else if (this.encryption === undefined) yield { ...read, content: this.#untilFailure(read.path, read.content) }
       else {

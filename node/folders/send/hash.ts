@@ -9,7 +9,6 @@ import type { HashedTree } from '../../../src/features/folders/local-tree.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../src/features/publishing/import-content.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { type Found, streamedEntries, type Totals } from '../disk/files.ts'
-import { withoutUpload } from '../disk/local-walk.ts'
 import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
 import type { OpenSource } from './source.ts'
 
@@ -62,7 +61,7 @@ export async function hashContent (context: ClientContext, source: HashSource): 
   const hashFile = async (): Promise<Linked> => {
     const known = lookUp({ path: content.path, relative: '', kind: 'file' })
     if (known !== undefined) return known
-    const root = await importSingleFile(streamedEntries(content.entries(withoutUpload)), put, attributes)
+    const root = await importSingleFile(streamedEntries(content.entries({ isUpload: false })), put, attributes)
     cache.set('', root)
     return root
   }
@@ -88,7 +87,7 @@ export async function hashContent (context: ClientContext, source: HashSource): 
           return await edit.finish(...args)
         }
       },
-      streamedEntries(content.entries({ ...withoutUpload, skips })),
+      streamedEntries(content.entries({ isUpload: false, skips })),
       put,
       attributes,
       putFolder

@@ -27,7 +27,6 @@ import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
 import { isSite, requireShareable } from './site-checks.ts'
 import type { OpenSource } from './source.ts'
-import { StoredAttributes } from './stored-attributes.ts'
 import { requireKeysOutside, type SyncKeys, syncKeysOf } from './sync-keys.ts'
 
 export interface OpenFolder extends OpenSource, Before {
@@ -172,7 +171,7 @@ export async function openFolder (
   if (keys !== undefined) requireKeysOutside(keys, source)
   if (share) await requireShareable(name, content)
   content.encryption = encryption
-  const [modes, current] = [new StoredAttributes(content, attributes), isReadable ? state?.current : undefined]
+  const [modes, current] = [content.useAttributes(attributes), isReadable ? state?.current : undefined]
   const root = current && rootOf(context, current)
   modes.sources = { replacedBy: async (each) => await nodeAt(root, each) }
   // The scan has no state of folders, so a sync would otherwise overlook a new mode.

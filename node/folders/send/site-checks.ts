@@ -6,7 +6,6 @@ import { type TreeNode, validEntriesOf } from '../../../src/content/versions/mer
 import { sitePrefix } from '../../../src/content/versions/syntax.ts'
 import { SharedContentCheck } from '../../../src/features/publishing/shared-content.ts'
 import { chunksOf, type Found, linkTargetOf } from '../disk/files.ts'
-import { withoutUpload } from '../disk/local-walk.ts'
 import type { LocalContent } from './content.ts'
 
 export const isSite = (name: string): boolean => name.startsWith(sitePrefix)
@@ -52,7 +51,7 @@ export async function requireShareable (name: string, content: LocalContent): Pr
   const check = new SharedContentCheck(name, [])
   if (content.kind === 'file') return
   const skips = ({ relative }: Found): boolean => check.checkOf(relative) === undefined
-  for await (const entry of content.entries({ ...withoutUpload, skips })) {
+  for await (const entry of content.entries({ skips, isUpload: false })) {
     if (entry.kind === 'file') { for await (const _ of check.checkOf(entry.path)?.(chunksOf(entry.content)) ?? []); }
   }
 }

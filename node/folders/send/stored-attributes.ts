@@ -7,33 +7,27 @@ import type { ModeSources } from '../../../src/features/folders/local-tree.ts'
 import { noAccess } from '../../../src/features/folders/modes.ts'
 import { lacksModes, modeAt } from '../disk/modes.ts'
 import type { ResolvedAttributes } from './attributes.ts'
-import type { LocalContent } from './content.ts'
 
 export class StoredAttributes {
   /** A plan sets this before each upload. */
   sources: ModeSources = { replacedBy: async () => await Promise.resolve(undefined) }
-  readonly #content: LocalContent
+  readonly #pathOf: (relative: string) => string
   readonly #attributes: ResolvedAttributes
   readonly #modes = new Map<string, number | undefined>()
 
-  /** Makes the entries and the metadata of `content` follow these rules. */
-  constructor (content: LocalContent, attributes: ResolvedAttributes) {
-    this.#content = content
+  constructor (pathOf: (relative: string) => string, attributes: ResolvedAttributes) {
+    this.#pathOf = pathOf
     this.#attributes = attributes
-    const [entries, metadataOf] = [content.entries.bind(content), content.metadataOf.bind(content)]
-    content.metadataOf = (path) => this.#compared(path, metadataOf(path))
-    if (attributes.flags.preserveMode !== true) return
-    content.entries = (options) => this.#withModes(entries(options), options?.isUpload !== false)
   }
 
   /** Returns the mode that an entry had at the first call, if the name stores modes and the disk has them. */
   modeOf (path: string): number | undefined {
     if (this.#attributes.flags.preserveMode !== true) return undefined
-    return this.#modes.getOrInsertComputed(path, () => modeAt(this.#content.pathOf(path)))
+    return this.#modes.getOrInsertComputed(path, () => modeAt(this.#pathOf(path)))
   }
 
   /** Leaves out the keys of the attributes in which an unchanged entry may differ from the stored one. */
-  #compared (path: string, metadata: FileMetadata): FileMetadata {
+  compared (path: string, metadata: FileMetadata): FileMetadata {
     const { flags: { preserveMode }, hasDefaultTimes } = this.#attributes
     // A link has no mode either.
     const hasNone = preserveMode === true && this.modeOf(path) === undefined
@@ -44,16 +38,14 @@ export class StoredAttributes {
     }
   }
 
-  async *#withModes (entries: AsyncIterable<UploadEntry>, isUpload: boolean): AsyncGenerator<UploadEntry> {
-    for await (const entry of entries) {
-      if (entry.kind === 'symlink') yield entry
-      else if (lacksModes(this.#content.pathOf(entry.path))) {
-        yield { ...entry, mode: isUpload ? await this.#keptMode(entry) : undefined }
-      } else {
-        const inherited = isUpload ? this.sources.inherited?.get(entry.path) : undefined
-        yield { ...entry, mode: inherited ?? (entry.mode === 0 ? noAccess : entry.mode) }
-      }
+  /** Returns an entry with the mode to store. */
+  async withMode (entry: UploadEntry, isUpload: boolean): Promise<UploadEntry> {
+    if (this.#attributes.flags.preserveMode !== true || entry.kind === 'symlink') return entry
+    if (lacksModes(this.#pathOf(entry.path))) {
+      return { ...entry, mode: isUpload ? await this.#keptMode(entry) : undefined }
     }
+    const inherited = isUpload ? this.sources.inherited?.get(entry.path) : undefined
+    return { ...entry, mode: inherited ?? (entry.mode === 0 ? noAccess : entry.mode) }
   }
 
   /** Returns the mode of the stored entry that an upload replaces. Windows knows only whether a file is read-only. */

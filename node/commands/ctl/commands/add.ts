@@ -16,7 +16,7 @@ import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { warnOfPlaintext } from '../../../client/plaintext-warning.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../../../client/release.ts'
 import { isShortUpload } from '../../../client/send-version.ts'
-import { LocalWalk, withoutUpload } from '../../../folders/disk/local-walk.ts'
+import { LocalWalk } from '../../../folders/disk/local-walk.ts'
 import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, ifGiven, integer, repeated, text, toggle, UsageError } from '../command.ts'
@@ -242,7 +242,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const adapted = await forPeer(
       context,
       { ...request, ...keep, name: pinName, size, onExisting },
-      size === undefined ? undefined : entriesOf(sources, signal, withoutUpload)
+      size === undefined ? undefined : entriesOf(sources, signal, { isUpload: false })
     )
     if (isPinswarm && encryption === undefined) await warnOfPlaintext(context)
     const bar = uploadBar(size, err, given.quiet || given.quieter)

@@ -17,7 +17,6 @@ import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { attributeWarnings, resolveAttributes } from '../../../folders/send/attributes.ts'
 import { isSite } from '../../../folders/send/site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from '../../../folders/send/source.ts'
-import { StoredAttributes } from '../../../folders/send/stored-attributes.ts'
 import { command, type CommandContext, repeated, toggle, UsageError, type Values } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
@@ -164,7 +163,7 @@ async function run (context: Context): Promise<void> {
   requireRecipients(context, cipher, state)
   const attributes = await resolveAttributes(context, flags, state)
   const { walk, sources, scopes } = await openSources(context, paths, state, attributes.flags)
-  const modes = sources.map(({ content }) => [content, new StoredAttributes(content, attributes)] as const)
+  const modes = sources.map(({ content }) => [content, content.useAttributes(attributes)] as const)
   const { name, suggestion } = state === undefined
     ? await nameToCreate(context, text, { isConfirmed: flags.yes, isDryRun: flags.dryRun })
     : { name: state.name, suggestion: '' }
