@@ -61,7 +61,7 @@ async function start (servers = 1, replicationGracePeriod = hour) {
     publish: async (options?: PublishOptions, text = `${++count}`): Promise<NameVersion> =>
       (await writer.publish('docs', folder({ text }), { allowFewerCopies: true, ...options })).version,
     /** Stores 1,000 versions that end now, and returns their CIDs, oldest first. */
-    async fill (settings: Partial<VersionRecord>, interval: number): Promise<readonly string[]> {
+    fill: async (settings: Partial<VersionRecord>, interval: number): Promise<readonly string[]> => {
       const cids: string[] = []
       for (let left = 1000; left > 0; left--) {
         cids.push(await store({ ...settings, number: clock.now() - left * interval }))
@@ -70,7 +70,7 @@ async function start (servers = 1, replicationGracePeriod = hour) {
       return cids
     },
     /** Lets time pass. Timers run only in its last 20 s, in which the servers renew their metrics. */
-    async wait (ms: number): Promise<void> {
+    wait: async (ms: number): Promise<void> => {
       skipped += ms - 20_000
       await clock.advance(20_000)
     }
@@ -189,7 +189,7 @@ describe('at the limit of versions', () => {
   })
 
   it("keeps a holder's newest complete version, and goes on while that holder is away", async () => {
-    const { cluster, publish, fill, store, cids, wait } = await start(2)
+    const { cluster, publish, store, cids, wait } = await start(2)
     const laptop = cluster.at(1)
     const spare = await store({ number: cluster.clock.now() - hour })
     await cluster.pinnedOn(2, CID.parse(spare))
