@@ -163,9 +163,9 @@ it('keeps an acceptance after the backup of a selection, but not in a damaged re
   expect((await job()).code).toBe(1)
 })
 
-it('accepts a pin only for an intact line of the record', () => {
+it('accepts a pin only for an intact line of the record', async () => {
   const word = fc.oneof(fc.constantFrom('bafkqaaa', ' accepted', ' found', '\n', ' '), fc.string({ maxLength: 3 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 20 }), (words) => {
       const record = decodeAbsent(words.join(''))
       for (const entry of record) expect(words.join('').split('\n')).toContain(entry.join(' '))

@@ -92,10 +92,10 @@ it('reads and writes the files of 0.7.0 unchanged', async () => {
     .toEqual({ id: 'a', ...description, args: ['--', '/mnt/a'], environment: {} })
 })
 
-it('accepts only valid lists in a message and in a state', () => {
+it('accepts only valid lists in a message and in a state', async () => {
   const state = { kind: 'sync', target: 'a', interval: 1, last_success: 0, uptime_since_success: 0, is_running: false }
   const entry = fc.record({ path: fc.string(), since: fc.oneof(fc.nat(), fc.double()), uptime: fc.integer() })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.jsonValue(), fc.array(fc.string()), fc.array(entry, { maxLength: 2 })), (value) => {
       const isList = Array.isArray(value) && value.every((each) => typeof each === 'string')
       expect(isJobMessage({ leftOut: value })).toBe(isList)

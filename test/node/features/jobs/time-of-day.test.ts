@@ -79,14 +79,14 @@ it('returns to its time after the clock was set back', () => {
   expect(run(day)).toEqual(['01-10 15:00+01:00', '01-11 03:00+01:00'])
 })
 
-it('is always due again within 26 hours', () => {
+it('is always due again within 26 hours', async () => {
   const zones = ['Antarctica/Troll', 'America/Nuuk', 'America/Santiago', 'Australia/Lord_Howe', 'Europe/Berlin']
   const changes = zones.flatMap((zone) => {
     const first = Temporal.ZonedDateTime.from(`2027-01-01[${zone}]`).getTimeZoneTransition('next')
     return [first, first?.getTimeZoneTransition('next')].map((each) => each ?? expect.unreachable())
   })
   const times = fc.constantFrom('00:00', '00:30', '01:30', '02:15', '23:30')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...changes), fc.integer({ min: -200, max: 200 }), times, (change, steps, at) => {
       const last = change.epochMilliseconds + steps * step
       const wait = nextTimeOfDay(last, day, at, change.timeZoneId) - last
@@ -96,10 +96,10 @@ it('is always due again within 26 hours', () => {
   )
 })
 
-it('decodes only a job whose next run can be computed', () => {
+it('decodes only a job whose next run can be computed', async () => {
   const at = fc.oneof(fc.stringMatching(/^[0-2]\d:[0-6]\d$/), fc.jsonValue())
   const interval = fc.oneof(fc.integer({ min: 0, max: 1e8 }).map((days) => days * day), fc.nat())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ at, interval }), (fields) => {
       let job
       try {
