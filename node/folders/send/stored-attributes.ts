@@ -58,6 +58,8 @@ export class StoredAttributes {
     if (process.platform !== 'win32') return stored
     // Up to 0.5.0, each writable file from Windows had the mode 0666.
     const real = stored === 0o666 ? undefined : stored
-    return mode === undefined ? real : (real ?? mode) & ~0o222
+    if (mode !== undefined) return (real ?? mode) & ~0o222
+    // Only with the explicit option does a missing mode show that the file is writable.
+    return real === 0o444 && !this.#attributes.hasDefaultTimes ? undefined : real
   }
 }

@@ -72,9 +72,10 @@ async function outcomeOf (input: Comparison, stored: StoredView, merged: MergedP
   if (known === undefined && entry !== undefined && sentTo === undefined && origin !== 'foreign') {
     known = await formerModes(input, stored, path, entry, local)
   }
-  if (known?.mode === local && sentTo === undefined && !(isFolder && options.sync !== undefined)) {
-    return { agreed: modesOf(known, local, undefined) }
-  }
+  // A file gets another CID with another mode, so most files need no request.
+  const mayArrive = input.present.get(path)?.cid !== entry?.cid
+    || (options.sync !== undefined && (isFolder || known?.storedMode !== undefined))
+  if (known?.mode === local && sentTo === undefined && !mayArrive) return { agreed: modesOf(known, local, undefined) }
   const mode = await storedMode()
   const agreed = modesOf(known, local, mode)
   // If someone else has changed the bytes, the local mode is sent once the folder has received them.
@@ -92,7 +93,9 @@ export async function planModes (input: Comparison, stored: StoredView, merged: 
   const paths = [...input.hashed.entries.keys()].filter((path) => input.local.modeOf(path) !== undefined)
   const outcomes = mapInOrder(paths, async (path) => ({ path, ...await outcomeOf(input, stored, merged, path) }))
   for await (const { path, agreed, arriving, uploadAt } of outcomes) {
-    if (agreed !== undefined) plan.agreed.set(path, { mode: agreed.mode, storedMode: agreed.storedMode })
+    // With `storedMode`, a later sync looks for the mode that a publish has not applied.
+    const storedMode = agreed?.storedMode ?? (arriving === undefined ? undefined : agreed?.mode)
+    if (agreed !== undefined) plan.agreed.set(path, { mode: agreed.mode, storedMode })
     if (arriving !== undefined) plan.arriving.set(path, arriving)
     if (uploadAt !== undefined) plan.uploads.set(path, uploadAt)
   }

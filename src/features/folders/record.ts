@@ -6,7 +6,7 @@ import type { AttributeSettings, NameState } from '../../content/versions/names.
 export interface AgreedModes {
   /** The local mode. It is unknown if the name or the disk has no modes, and in a record of 0.7.0. */
   readonly mode?: number | undefined
-  /** The mode in the name, if that was another one. */
+  /** The mode in the name, if that was another one, or has changed since without reaching the folder. */
   readonly storedMode?: number | undefined
 }
 

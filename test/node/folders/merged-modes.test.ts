@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { withChecksum, withoutChecksum } from '../../../node/folders/record/places.ts'
 import { generateKey } from '../../../src/content/encryption/age.ts'
+import { seeded } from '../../src/cluster/test-cluster.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { type Person, sharing, syncing } from './family.ts'
 import { modesIn, setDates, setModes } from './modes.ts'
@@ -51,6 +52,29 @@ describe.for(['plain', 'encrypted'])('a %s sync', (kind) => {
     expect(modesIn(carl.folder)).toEqual(modesIn(anna.folder))
     expect((await family.state()).current).toEqual(current)
   })
+
+  it.for([4])(
+    'ends with the last mode of each entry after random steps: seed %i',
+    async (seed) => {
+      const [{ family, anna, ben }, random] = [await open(), seeded(seed)]
+      const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] ?? expect.unreachable()
+      const [expected, texts] = [{ ...modesIn(anna.folder) }, { ...files } as Record<string, string>]
+      // Each of them changes the modes of the files that the other one edits.
+      const roles = [[anna, ['', 'a', 'b'], ['c', 'sub/d']], [ben, ['sub', 'c', 'sub/d'], ['a', 'b']]] as const
+      for (let step = 0; step < 14; step++) {
+        const [person, chmods, edits] = pick(roles)
+        const [path, mode, edited] = [pick(chmods), pick(['700', '750', '755', '775']), pick(edits)]
+        if (random() < 0.7) setModes(person.folder, { [path]: expected[path] = mode })
+        if (random() < 0.5) await person.write({ [edited]: texts[edited] = `step ${step}` })
+        await pick([() => person.sync(), () => person.publish(), () => Promise.resolve('')])()
+      }
+      await inTurn(anna, ben, anna, ben, anna)
+      const { current } = await family.state()
+      await inTurn(ben, anna)
+      expect((await family.state()).current).toEqual(current)
+      for (const person of [anna, ben]) expect([person.files, modesIn(person.folder)]).toEqual([texts, expected])
+    }
+  )
 
   it('creates no version for a fresh copy with other dates', async () => {
     const { family, anna, flags } = await open()

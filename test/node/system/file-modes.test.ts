@@ -31,9 +31,9 @@ it.for(
   expect(hasNoModes(mountOf(mounts, path) ?? expect.unreachable())).toBe(lacks)
 })
 
-it('returns only absolute paths for any text', () => {
+it('returns only absolute paths for any text', async () => {
   const part = fc.oneof(fc.string(), fc.constantFrom(' on /', ' (', ')', ' /', ' a b 0 0', '\\777', '\n'))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => parseMounts(parts.join('')).every(({ path }) => path.startsWith('/'))),
     { seed: 1, numRuns: 1000 }
   )

@@ -199,6 +199,8 @@ test('finishes although it can create no links and set no modes', async () => {
   mkdirSync(source)
   writeFileSync(join(source, 'a'), 'one')
   symlinkSync('a', join(source, 'link'))
+  // A new entry never has the sticky bit, so each of them needs a chmod.
+  for (const path of [source, join(source, 'a')]) chmodSync(path, 0o1755)
   const root = (await ctl('add', '-r', '-Q', '--preserve-mode', source)).out.trim()
   failCalls('symlink', 'EPERM')
   failCalls('chmod', 'EPERM')
