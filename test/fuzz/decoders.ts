@@ -10,6 +10,7 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
 import { decodeRecovery, encodeRecovery } from '../../node/features/access/recovery/recovery-file.ts'
+import { decodeAbsent, encodeAbsent } from '../../node/features/backup/absent-record.ts'
 import { decodeIndex } from '../../node/features/backup/car-index.ts'
 import { decodeFileCache } from '../../node/folders/send/file-cache.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
@@ -545,6 +546,7 @@ const files: readonly Decoder[] = [
       await readAll((await decodeImport(pieces(bytes))).blocks)
     }
   },
+  ofText('backup-absent', [], ['bafkqaaa accepted\nQmT78z found\n'], decodeAbsent, encodeAbsent),
   // The input is compressed after it is mutated, because gzip's checksum would reject every mutation.
   ofText('backup-index', [], ['01550000 12 0 1\n01550000 3 1 0\n'], (text) => decodeIndex(gzipSync(text))),
   ofText(

@@ -79,7 +79,7 @@ const withProcesses = [
   'node/commands/ctl/{editing,format/progress,health/health-replication,hosts,keygen,lists,publish/*}',
   'node/commands/ctl/upload/{add,add-options,encryption}',
   'node/commands/service/{daemon,join,recovery,tokens}',
-  'node/features/jobs/child',
+  'node/features/jobs/{child,node-upgrade,time-of-day}',
   'node/folder/{lock,no-hard-links,owner}',
   'node/folders/{disks,library}',
   'node/http/listen',

@@ -21,7 +21,7 @@ import { type JobServer, jobServerOf, showRun } from './server.ts'
 import { type TimingFlags, timingOf, timingText } from './timing.ts'
 
 type Context<T = unknown> = CommandContext<{}> & {
-  readonly flags: T & Pick<TimingFlags, 'every'> & Partial<TimingFlags>
+  readonly flags: T & TimingFlags
 }
 type PublishFlags = ExclusionFlags & { readonly encryptTo: readonly string[], readonly merge: boolean | undefined }
 
@@ -30,9 +30,6 @@ interface Plan extends ReturnType<typeof splitFlags>, JobIdentity {
   /** Printed once the job is saved. */
   readonly notes?: readonly string[]
 }
-
-/** Returns the flags of the runs. `--at` is not among them, because it is a part of the job's definition. */
-const flagsOfRuns: typeof splitFlags = (kind, flags, values) => splitFlags(kind, flags, { ...values, at: undefined })
 
 /** The variables that locate the bases and the cache of `publish`, and that `~/` in a pattern stands for. */
 const locations = ['HOME', 'USERPROFILE', 'LOCALAPPDATA', 'XDG_STATE_HOME', 'XDG_CACHE_HOME']
@@ -166,7 +163,7 @@ export async function createPublishJob (
   definitions: Flags,
   { name, isLocal }: { readonly name: string, readonly isLocal: boolean }
 ): Promise<number> {
-  const words = flagsOfRuns('publish', definitions, { ...withAbsolutePaths(context.flags) })
+  const words = splitFlags('publish', definitions, { ...withAbsolutePaths(context.flags) })
   const server = await serverFor(context)
   const source = isLocal ? await localSource(context, server, name) : ipnsSource(context)
   return await create(context, server, { ...words, kind: 'publish', target: name, operands: [source] })
@@ -188,7 +185,7 @@ export async function createSyncJob (
   await decryptionOf({ identity: given })
   await requirePublicKeys(flags.encryptTo)
   const identity = given.map((file) => resolve(file))
-  const words = flagsOfRuns('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
+  const words = splitFlags('sync', definitions, { ...withAbsolutePaths(flags), name, identity })
   const notes = identity.map((file) =>
     `The job saves the path ${file}, and not the key. It fails while that file is missing.`
   )
@@ -200,7 +197,7 @@ export async function createBackupJob (
   context: Context<Values<typeof filterFlags>>,
   definitions: Flags
 ): Promise<number> {
-  const words = flagsOfRuns('backup', definitions, context.flags)
+  const words = splitFlags('backup', definitions, context.flags)
   const server = await serverFor(context)
   const { names, ...identity } = backupIdentity(context)
   return await create(context, server, { ...words, ...identity, operands: [identity.target, ...names] })

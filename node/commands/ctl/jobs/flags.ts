@@ -50,6 +50,7 @@ const firstOnly = (...keys: readonly string[]) => Object.fromEntries(keys.map((k
 export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRule>>>> = {
   publish: {
     every: 'never',
+    at: 'never',
     name: 'always',
     site: 'always',
     // A shared name accepts no version without it. A later run refuses to share a name that has become private.
@@ -84,6 +85,7 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
   },
   sync: {
     every: 'never',
+    at: 'never',
     name: 'always',
     share: 'always',
     identity: 'always',
@@ -112,6 +114,7 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
   },
   backup: {
     every: 'never',
+    at: 'never',
     name: 'always',
     namePrefix: 'always',
     metadata: 'always',

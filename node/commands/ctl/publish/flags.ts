@@ -3,7 +3,7 @@ import { copiesFlag } from '../../copies.ts'
 import { type CommandContext, ifGiven, integer, optional, repeated, toggle, type Values } from '../command.ts'
 import { duration } from '../flags/duration.ts'
 import { walkFlags } from '../flags/walk.ts'
-import { everyFlag } from '../jobs/flags.ts'
+import { timingFlags } from '../jobs/timing.ts'
 import { waitFlags } from '../wait.ts'
 import { confirmFlag } from './decisions.ts'
 
@@ -36,7 +36,7 @@ export const sourceFlags = {
 export const publishFlags = {
   name: optional('name', 'the name to publish to', 'n'),
   site: optional('host', 'publish a website; short for `--name site:HOST --share`'),
-  every: everyFlag,
+  ...timingFlags,
   ...versionFlags,
   merge: ifGiven(toggle("send only this folder's changes, and keep other people's; stays on until --merge=false")),
   dryRun: toggle('list what would be added, changed and removed, and publish nothing'),

@@ -23,6 +23,7 @@ import { isSite, storedSiteNotes } from '../../../folders/send/site-checks.ts'
 import { command, UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { parseTarget } from '../ids.ts'
+import { createsJob } from '../jobs/timing.ts'
 import { asStored, isName } from '../lookup/resolve.ts'
 import { checkReadable, effectsOf } from './before.ts'
 import { type PublishContext, publishFlags } from './flags.ts'
@@ -131,7 +132,7 @@ A publish that looks like an accident asks first, or fails and names the option 
 
 Later versions inherit --keep, --keep-for, --keep-daily, --keep-monthly, --copies, --allow-hidden, --preserve-mode and --preserve-mtime. A CID must be in the cluster. Only an /ipns/ path is fetched from the public network.
 
-With --every, the server of this machine runs the command, and saves it as a job if it succeeds. Later runs get only the source, --name, --site, --share, --max-size and the patterns. \`jobs\` lists and removes jobs.`,
+With --every or --at, the server of this machine runs the command, and saves it as a job if it succeeds. Later runs get only the source, --name, --site, --share, --max-size and the patterns. \`jobs\` lists and removes jobs.`,
   examples: [
     ['publish ./photos --name photos', 'store a version of a folder'],
     ['publish ./photos --name photos --every 1d', 'do that now, and then every day'],
@@ -156,7 +157,7 @@ With --every, the server of this machine runs the command, and saves it as a job
     if (source === '') throw new UsageError('the path is empty. To publish the current folder, use "."')
     requireSource(context, source)
     const isLocal = existsSync(source) || (isName(source) && !/^\/ip[fn]s\//.test(source))
-    if (flags.every !== undefined) {
+    if (createsJob(flags)) {
       return await (await import('../jobs/create.ts')).createPublishJob(given, publishFlags, { name, isLocal })
     }
     await reportingProgress(

@@ -4,10 +4,12 @@ import { shortList } from '../../../../src/base/format-list.ts'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { reportingProgress } from '../../../client/job-progress.ts'
 import { note } from '../../../client/notes.ts'
+import { leftOutMessage, maxLeftOut } from '../../../features/jobs/job.ts'
 import { rememberedName, syncFolder } from '../../../folders/library/sync.ts'
 import type { FolderProblem } from '../../../folders/library/types.ts'
 import type { Synced } from '../../../folders/sync/sync-folder.ts'
 import { command, type CommandContext, optional, repeated, toggle } from '../command.ts'
+import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { exclusionsOfJob } from '../lookup/name-job.ts'
 import { decisionOptions, explainDecisions, undecided } from '../publish/decisions.ts'
 import { publishFlags, sourceFlags, versionFlags } from '../publish/flags.ts'
@@ -16,11 +18,11 @@ import { checkCopies } from '../publish/outcome.ts'
 import { printSettings } from '../publish/print-plan.ts'
 import { printSync } from './print-sync.ts'
 
-const { every, encryptTo, excludeBase, unexclude, confirm } = publishFlags
+const { encryptTo, excludeBase, unexclude, confirm } = publishFlags
 
 export const syncFlags = {
   name: optional('name', 'the name to sync with; needed only the first time', 'n'),
-  every,
+  ...timingFlags,
   dryRun: toggle('list what would be sent and received, and change nothing'),
   identity: repeated('file', 'encrypt and decrypt with the age key in this file; the folder remembers its path', 'i'),
   encryptTo,
@@ -33,13 +35,17 @@ export const syncFlags = {
   ...versionFlags
 } as const
 
-/** A job counts as failed once an entry has waited for this long, in ms. */
+/** The time in ms after which a waiting entry is unlikely to go ahead by itself. */
 const longestWait = 3_600_000
 
 /** Throws if entries are left for the next run. */
 function requireComplete (context: CommandContext<typeof syncFlags>, problems: readonly FolderProblem[]): void {
   const stuck = problems.filter(({ since = Infinity }) => Date.now() - since >= longestWait)
-  if (stuck.length === 0 && !context.flags.dryRun) context.job?.report('stored')
+  if (!context.flags.dryRun) {
+    // The entries that have waited longest come first.
+    context.job?.report(leftOutMessage(problems.slice(0, maxLeftOut).map(({ path }) => path)))
+    context.job?.report('stored')
+  }
   if (problems.length === 0) return
   const listed = shortList((stuck.length > 0 ? stuck : problems).map(({ path, reason }) => `${path} (${reason})`))
   throw new Error(
@@ -87,7 +93,7 @@ A file that is being written or is locked waits for the next run, and the exit c
 
 Every member of the cluster can read the files, unless you give --identity for a new name. If several people have their own keys, each gives all public keys with --encrypt-to.
 
-With --every, the server of this machine repeats the command. \`jobs\` lists and removes such jobs.`,
+With --every or --at, the server of this machine repeats the command. \`jobs\` lists and removes such jobs.`,
   examples: [
     ['sync ./team --name team', 'share a folder, or join it on another computer'],
     ['sync ./team', 'send and receive the changes'],
@@ -99,7 +105,7 @@ With --every, the server of this machine repeats the command. \`jobs\` lists and
   run: async (context) => {
     const { args: [path = ''], flags } = context
     const name = flags.name === undefined ? await rememberedName(context, path) : parseName(flags.name)
-    if (flags.every !== undefined) {
+    if (createsJob(flags)) {
       return await (await import('../jobs/create.ts')).createSyncJob(context, syncFlags, name)
     }
     await reportingProgress(context, async () => await runOnce(context, path, name))

@@ -124,19 +124,26 @@ async function server () {
   return { ...started, world, listed }
 }
 
-it.for([['backup']])("saves the time of a %s, and lists the next run in the server's time zone", async (command) => {
-  const { folder, world, runs, pinswarm, listed, pass, restart } = await server()
-  expect((await pinswarm(...command, folder, '--at', '3:00')).stderr).toContain('which runs every 1d at 03:00.')
-  expect([...runs[0]?.firstArgs ?? [], ...runs[0]?.job.args ?? []].join()).not.toContain('--at')
-  expect(await listed()).toMatchObject([{ at: '03:00', time_zone: 'Asia/Tokyo', next_run: '2027-01-04T18:00:00.000Z' }])
-  expect((await pinswarm('jobs')).stdout).toMatch(/ 1d at 03:00 .*time zone is Asia\/Tokyo/s)
-  await restart()
-  world.zone = 'UTC'
-  await pass(minute)
-  expect(await listed()).toMatchObject([{ time_zone: 'UTC', next_run: '2027-01-04T03:00:00.000Z' }])
-  expect((await pinswarm(...command, folder, '--every=1d')).stderr).toContain('It no longer runs at 03:00.')
-  expect(await listed()).toMatchObject([{ at: null, time_zone: null, next_run: '2027-01-05T00:00:00.000Z' }])
-})
+it.for([['backup'], ['publish', '--name=docs'], ['sync', '--name=docs']])(
+  "saves the time of a %s, and lists the next run in the server's time zone",
+  async (command) => {
+    const { folder, world, runs, pinswarm, listed, pass, restart } = await server()
+    expect((await pinswarm(...command, folder, '--at', '3:00')).stderr).toContain('which runs every 1d at 03:00.')
+    expect([...runs[0]?.firstArgs ?? [], ...runs[0]?.job.args ?? []].join()).not.toContain('--at')
+    expect(await listed()).toMatchObject([{
+      at: '03:00',
+      time_zone: 'Asia/Tokyo',
+      next_run: '2027-01-04T18:00:00.000Z'
+    }])
+    expect((await pinswarm('jobs')).stdout).toMatch(/ 1d at 03:00 .*time zone is Asia\/Tokyo/s)
+    await restart()
+    world.zone = 'UTC'
+    await pass(minute)
+    expect(await listed()).toMatchObject([{ time_zone: 'UTC', next_run: '2027-01-04T03:00:00.000Z' }])
+    expect((await pinswarm(...command, folder, '--every=1d')).stderr).toContain('It no longer runs at 03:00.')
+    expect(await listed()).toMatchObject([{ at: null, time_zone: null, next_run: '2027-01-05T00:00:00.000Z' }])
+  }
+)
 
 it.for(['--at=24:00', '--at=3', '--at=3pm', '--at=', '--at=03:00 --every=6h'])('refuses %s', async (flags) => {
   const { folder, runs, pinswarm } = await server()

@@ -351,7 +351,7 @@ describe('a job', () => {
     })
     await anna.write({ a: 'newer' })
     expect(await anna.trySync([], true)).toMatchObject(failure('has not been synced for more than an hour: log'))
-    expect(family.listenToJobs().slice(messages)).not.toContain('stored')
+    expect(family.listenToJobs().slice(messages)).toEqual(expect.arrayContaining([{ leftOut: ['log'] }, 'stored']))
     expect(await family.files()).toEqual({ log: 'first', a: 'newer' })
     clearInterval(writer)
     reads.mockRestore()

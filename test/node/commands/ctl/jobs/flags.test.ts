@@ -12,7 +12,7 @@ const valuesOf = (kind: JobKind, words: readonly string[]) => parseFlags(words, 
 const split = (kind: JobKind, words: readonly string[]) => splitFlags(kind, flags[kind], valuesOf(kind, words))
 
 it.for(jobKinds)('has a rule for every flag of %s', (kind) => {
-  expect(Object.keys(flagRules[kind]).sort()).toEqual(Object.keys(flags[kind]).filter((key) => key !== 'at').sort())
+  expect(Object.keys(flagRules[kind]).sort()).toEqual(Object.keys(flags[kind]).sort())
 })
 
 it('reads --every daily, and says what to write for another word', () => {
