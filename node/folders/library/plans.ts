@@ -40,8 +40,9 @@ function incomingOf (incoming: Incoming): readonly FolderChange[] {
     ...incoming.downloads.map(({ path, replaces }) => file(replaces ? 'changed' : 'added', path))
   ]
   const parents = new Set(all.flatMap(({ path, from = '' }) => [...parentsOf(path), ...parentsOf(from)]))
+  const modes = incoming.modes.map(({ path, isFolder }) => ({ ...file('changed', path || '.'), isFolder }))
   const respelled = incoming.respellings.map(({ from, to, isFolder }) => ({ ...file('moved', to), from, isFolder }))
-  return sortedByPath([...all.filter(({ path, isFolder }) => !isFolder || !parents.has(path)), ...respelled])
+  return sortedByPath([...all.filter(({ path, isFolder }) => !isFolder || !parents.has(path)), ...respelled, ...modes])
 }
 
 export const describePlan = (subject: Subject, plan: DetailedPlan): FolderPlan => ({

@@ -205,7 +205,9 @@ export class Publication {
     }
     // Without a setting, clients would take an attribute of imported content for a sign that the name stores it.
     const unlessAbsent = (attribute: number | undefined) => attribute === undefined ? undefined : false
-    const { storesMode = unlessAbsent(this.#imported.mode), storesMtime = unlessAbsent(this.#imported.mtime) } = wanted
+    const { storesMode = unlessAbsent(this.#imported.mode) } = wanted
+    // That setting would end the default times of a name that stores modes.
+    const { storesMtime = storesMode === true ? undefined : unlessAbsent(this.#imported.mtime) } = wanted
     return await this.#write({ ...wanted, storesMode, storesMtime }, state)
   }
 

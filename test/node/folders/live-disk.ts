@@ -43,7 +43,12 @@ export class LiveDisk {
       vi.spyOn(fs, 'read').mockImplementation((file: number, ...rest: unknown[]) => {
         const callback = rest.pop() as (...result: unknown[]) => void
         Reflect.apply(read, fs, [file, ...rest, (error: Error | null, length: number, buffer: unknown) => {
-          Promise.try(() => length < chunk && ending(file)).then(() => callback(error, length, buffer), callback)
+          try {
+            if (length < chunk) ending(file)
+          } catch (failure) {
+            return callback(failure)
+          }
+          callback(error, length, buffer)
         }])
       }),
       vi.spyOn(fs.promises, 'readdir').mockImplementation(async (path, options) => {

@@ -46,9 +46,10 @@ export const rollback = command({
   usage: '<NAME> <VERSION>',
   minArguments: 2,
   description:
-    'Publishes the content of an earlier version again, as a new version. This also resolves conflicts. `name log` lists the versions.',
+    'Publishes the content of an earlier version again, as a new version. This also resolves conflicts. VERSION is an ID from `name log`, or a date or duration, which selects the newest kept version up to then.',
   examples: [
     ['name rollback photos k3x7qa', 'make that content current again'],
+    ['name rollback photos 2027-01-06', 'go back to the end of that day'],
     ['name rollback site:example.com k3x7qa --share', 'roll back a website']
   ],
   flags: versionFlags,
@@ -164,7 +165,7 @@ export const rm = command({
   usage: '<NAME> [VERSION]',
   minArguments: 1,
   description:
-    `Removes a name with all of its versions, after a confirmation, or removes one version, which can also be given as NAME@VERSION. If that is the current version, the previous one becomes current.
+    `Removes a name with all of its versions, after a confirmation, or removes one version, which can also be given as NAME@VERSION. VERSION must be an ID, not a time. If that is the current version, the previous one becomes current.
 
 With --path, it publishes a new version without that file or folder instead. Earlier versions still have it. The flags for the new version, such as --share, require --path.
 

@@ -6,12 +6,14 @@ import { toArray } from '../../../../src/base/async/to-array.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { attributeSettingsOf } from '../../../../src/content/versions/attribute-settings.ts'
 import { calendarText } from '../../../../src/content/versions/calendar.ts'
 import { day, headsOf, maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
-import type { NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
+import type { AttributeSettings, NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
 import { hasMixedKeys } from '../../../../src/content/versions/recipients.ts'
 import { sameContentId } from '../../../../src/content/versions/version-ids.ts'
 import { explainUnsupported } from '../../../client/send-version.ts'
+import { rootOf } from '../../../client/versions.ts'
 import { quoted } from '../../invocation.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson } from '../command.ts'
@@ -79,9 +81,9 @@ function versionRow (state: NameState, version: NameVersion, all: readonly NameV
   return { version, size: formatBytes(version.size), note: notes.join(', '), json: { state: role } }
 }
 
-function settingsText (state: NameState): string {
+function settingsText (state: NameState, { storesMode, storesMtime }: AttributeSettings): string {
   const settings = settingsOf(state)
-  const { keep, keepFor, allowsThinning, hidden, storesMode, storesMtime } = settings
+  const { keep, keepFor, allowsThinning, hidden } = settings
   const calendar = calendarText(settings)
   const stored = [storesMode && 'permissions', storesMtime && 'modification times'].filter(Boolean).join(' and ')
   const period = keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
@@ -102,7 +104,7 @@ export const log = command({
   usage: '<NAME>[/path]',
   minArguments: 1,
   description:
-    `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION. On a terminal and in JSON, the list also names the server through which each version was published.
+    `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION, or by time, as in NAME@2027-01-06 and NAME@3d. On a terminal and in JSON, the list also names the server through which each version was published.
 
 With a path, lists only the versions in which that file or folder was added, changed or removed.
 
@@ -122,7 +124,7 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     if (path !== '') return await logPath(context, { ...state, versions }, path, (version) => roleOf(state, version))
     await printLog(context, versions.map((version) => versionRow(state, version, versions)), versions, 'STATE')
     if (out.encoding === 'json' || context.backup !== undefined) return
-    err(settingsText(state))
+    err(settingsText(state, await attributeSettingsOf(state, rootOf(context, state.current).blockGet, context)))
     if (state.conflicts.length === 0) return
     if (hasMixedKeys(state)) {
       return err(

@@ -95,17 +95,18 @@ function adviceOf (
   const earlier = all.find(({ entry }) => entry !== undefined && entry.cid !== now?.cid)
   if (earlier === undefined) return ''
   const source = `${name}@${versionId(earlier.version, versions)}/${path}`
-  const target = `${name}@${versionId(earlier.version, versions)}/${path}`
   const words = [
     ...earlier.version.recipientsHash === undefined ? [] : ['--identity', 'KEYFILE'],
     ...flags.backup === undefined ? [] : ['--backup', flags.backup],
     ...flags.snapshot === 0 ? [] : ['--snapshot', String(flags.snapshot)],
-    target
+    source
   ]
-  const restore = `To put it back into the name, run: ${program} name restore ${printable(quoted(target))}\n`
+  const intoName = flags.backup === undefined
+    ? `To put it back into the name, run: ${nameRestoreCommand(context, source)}\n`
+    : ''
   return `To get ${now === undefined ? 'it' : 'its previous content'} back, run: ${program} get ${
     printable(words.map((word) => quoted(word)).join(' '))
-  }\nTo replace an existing copy with it, add --update -o PATH.\n${flags.backup === undefined ? restore : ''}`
+  }\nTo replace an existing copy with it, add --update -o PATH.\n${intoName}`
 }
 
 /** Lists the versions in which a path was added, changed or removed, the newest first. */

@@ -116,7 +116,9 @@ export const publish = command({
   usage: '<folder|file|CID|path>',
   minArguments: 1,
   description:
-    `Stores content as the new version of a name. The name stays the same when the content changes, and by default keeps its last 10 versions and the last one of 30 days. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
+    `Stores content as the new version of a name. The name stays the same when the content changes, and by default keeps its last 10 versions and the last one of each of 30 days. Only changed files are read and uploaded, and unchanged content creates no version. An unchanged file or folder keeps its CID, even if kubo made it.
+
+A new private name keeps modes and dates. A file that keeps changing or cannot be read is named and keeps its earlier content, and the exit code is 1.
 
 The name becomes equal to the folder. If that removes or reverts files that this folder never had, such as those of \`name put\`, they are first kept in an unshared pin, NAME.rescued-DATE. An upload token keeps them in a name instead.
 

@@ -16,6 +16,7 @@ export type {
   PublishRestrictions,
   PublishResult,
   RemoveNameOptions,
+  RetentionSettings,
   UnsharedVersion,
   VersionRecord
 } from '../../../content/versions/names.ts'
