@@ -98,6 +98,27 @@ describe('a wrong clock', () => {
     expect(history.versions).toEqual(all.slice(0, 5))
   })
 
+  it('does not push out days that were replaced long ago while the server ignores dates', () => {
+    const history = new History({ keepDaily: 3 })
+    const days = [0, 10, 20].map((passed) => history.publish(start + passed * day))
+    for (const ahead of [400, 800, 1200]) history.publish(start + ahead * day)
+    const replacedFor = (version: NameVersion): number => days.slice(0, 2).includes(version) ? 10 * day : hour
+    expect(expendableVersions(history.state, { now: -Infinity, replacedFor, delay: hour })).toEqual([])
+  })
+
+  it('does not replace the version of a day if it is behind, and another one was ahead before', () => {
+    const history = new History({ keepDaily: 5 })
+    history.publish(start + 700 * day)
+    const [first, second] = [history.publish(start + hour), history.publish(start + day + hour)]
+    const now = start + 2 * day + hour
+    for (const time of [now, now - 2 * day, now + 1, now - day, now + 2]) {
+      history.publish(time)
+      history.prune(now)
+    }
+    history.prune(now)
+    expect(history.versions).toEqual(expect.arrayContaining([first, second]))
+  })
+
   it('does not fill a name if it can never be relied on', () => {
     const history = new History({ keepDaily: 30 })
     for (let passed = 0; passed < 500; passed++) history.publish(start + passed * day)
