@@ -37,9 +37,9 @@ interface Decision {
 }
 
 /** A publish thins a name down to this many versions, so that the holders are not queried for each publish. */
-const thinnedVersions = maxVersions - 50
+const thinnedVersions = Math.floor(0.95 * maxVersions)
 /** The limit for a change of settings, and for a name whose removable versions a silent holder may need. */
-const hardLimit = maxVersions + 500
+const hardLimit = 1.5 * maxVersions
 
 const listOf = (peers: readonly PeerId[]): string => [...new Set(peers.map(String))].slice(0, 3).join(', ')
 

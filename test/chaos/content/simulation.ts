@@ -66,7 +66,8 @@ export const features = [
   'outgrown',
   'encryption',
   'unattended',
-  'hub-only'
+  'hub-only',
+  'daily'
 ] as const
 export type Feature = typeof features[number]
 
@@ -89,6 +90,8 @@ function stepsOf (
     acts.map((name) => (member) => cluster.act(name, member))
   const gc: Step = (member) => actions.collectGarbage(member)
   const publish: Step = (member) => names.publish(member)
+  const often: Step = async (member) => await names.publishOften(member)
+  const wait: Step = async () => await cluster.clock.advance(gracePeriod)
   const packs = packSteps(cluster, actions)
   const restart: Step = (member) => actions.restart(member)
   const crash: Step = async (member) => await actions.crash(member, dice.chance(0.5))
@@ -104,12 +107,13 @@ function stepsOf (
       (member) => names.restore(member)
     ],
     // Retention acts only after a grace period.
-    outgrown: [publish, publish, publish, async () => await cluster.clock.advance(gracePeriod)],
+    outgrown: [publish, publish, publish, wait],
     encryption: [
       ...Array.from({ length: 12 }, () => publish),
       (member) => names.removeCurrent(member),
       (member) => names.restore(member)
     ],
+    daily: [...Array.from({ length: 12 }, () => often), wait],
     packs,
     links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
     revocation: [async (member) => await revocations.revoke(member)],
@@ -168,12 +172,17 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
     unattended: false,
     // It changes the number and the IDs of the peers.
     'hub-only': false,
+    // It needs shorter days and a lower limit of versions, which name-history.test.ts sets.
+    daily: false,
     ...storeFaultsOf(seed)
   }
   const drawn = features.filter((name) => fixed[name] ?? dice.chance(0.25))
   const used = chosen ?? drawn
   const isHubOnly = used.includes('hub-only')
-  const [members, steps] = [isHubOnly ? hubOnlyMembers : dice.between(3, 6), dice.between(15, 40)]
+  // A step of the feature `daily` is a series of publishes, which makes its runs slow.
+  const [members, steps] = used.includes('daily') && !isHubOnly
+    ? [3, 20]
+    : [isHubOnly ? hubOnlyMembers : dice.between(3, 6), dice.between(15, 40)]
   const batching = used.includes('batching') ? { maxBatchSize: 100, maxBatchAge: 5_000 } : undefined
   const scenario = {
     members,
@@ -210,6 +219,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   if (isHubOnly) useHubOnly(cluster)
   if (used.includes('outgrown')) names.useSmallHolders()
   if (used.includes('encryption')) names.useEncryption()
+  if (used.includes('daily')) names.useDailyVersions()
   const links = new LinkActions(cluster, actions, files)
   const revocations = new Revocations(cluster, actions, violate)
   const revokes = used.includes('revocation')

@@ -18,6 +18,8 @@ export type Rule =
   | 'options reset'
   | 'bin'
   | 'names'
+  | 'daily'
+  | 'linked'
   | 'plaintext'
   | 'shared again'
   | 'spare'

@@ -1,7 +1,7 @@
 /** Publishes, removes and restores the versions of one name, edits its paths, and checks what retention removes. */
 import { CID } from 'multiformats/cid'
 import type { Peer } from '../../../../src/cluster/peer.ts'
-import { headsOf, replaces, stateOf } from '../../../../src/content/versions/history.ts'
+import { day, headsOf, replaces, stateOf } from '../../../../src/content/versions/history.ts'
 import type { Names, NameSource, NameVersion } from '../../../../src/content/versions/names.ts'
 import { encodeRecord, versionBlocks, versionOf } from '../../../../src/content/versions/record.ts'
 import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
@@ -24,6 +24,7 @@ import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import { largeDisk } from '../disks/block-disk.ts'
 import { type EmbeddedIpfs, gracePeriod } from '../embedded-ipfs.ts'
 import { EncryptionOracle, sealed, writers } from '../oracles/encryption-oracle.ts'
+import { HistoryOracle, keepDaily } from '../oracles/history-oracle.ts'
 import type { Oracle, Violate } from '../oracles/oracle.ts'
 import { SpareOracle } from '../oracles/spare-oracle.ts'
 import { type Actions, editorOf, type Member } from './actions.ts'
@@ -99,10 +100,13 @@ export class NameActions {
   readonly #removed = new Set<string>()
   readonly #backup = new SimBackup()
   #requests = 0
+  #links = 0
   /** Set if the folder outgrows some holders. All versions then have the same replication factor. */
   #growth: { readonly copies: number, readonly oracle: SpareOracle } | undefined
   /** Set if some writers encrypt. */
   #encryption: EncryptionOracle | undefined
+  /** Set if the name has daily versions. */
+  #history: HistoryOracle | undefined
 
   constructor (cluster: SimCluster<EmbeddedIpfs>, oracle: Oracle, actions: Actions, violate: Violate) {
     this.#cluster = cluster
@@ -125,6 +129,12 @@ export class NameActions {
   /** Lets writers with two lists of recipients, and writers of plaintext, compete for the name. */
   useEncryption (): void {
     this.#encryption = new EncryptionOracle(this.#violate)
+  }
+
+  /** Gives the name daily versions, and the `keepFor` of a job, which may be thinned out. */
+  useDailyVersions (): void {
+    const { members, clock } = this.#cluster
+    this.#history = new HistoryOracle(members, clock.now, this.#violate)
   }
 
   /** After the faults, fails if retention has cost a spare copy for good. Then gives the small holders more space. */
@@ -168,15 +178,18 @@ export class NameActions {
       const { cid: root, blocks } = await added(files)
       const content = root.toString()
       this.#contents.set(content, { files, blocks })
-      const { version, changed } = await names.publish(name, source, {
+      const options = {
         request,
         keep,
+        ...this.#history && { keepDaily, defaultKeepFor: day },
         // Moves, removals, restores and rollbacks need no key.
         ...(isUpload || style === 'put' || style === 'keep') && writer,
         ...isUpload
           ? { replicationFactorMin: copies, replicationFactorMax: copies }
           : { replaces: headsOf(state).map(({ cid }) => cid) }
-      })
+      }
+      const write = async () => await names.publish(name, source, options)
+      const { version, changed } = await (this.#history?.publishing(member, write) ?? write())
       life.check()
       if (version.content !== content) this.#violate('names', `version ${request} has the wrong content`)
       this.#encryption?.written(version.cid, state, await names.get(name))
@@ -185,6 +198,28 @@ export class NameActions {
       this.#acknowledged.set(version.cid, file)
       // A version that builds on stored blocks cannot know of damage that no holder has found yet.
       this.#oracle.acknowledge(file, isUpload ? begun : 1)
+    })
+  }
+
+  /** Publishes several versions within the grace period, as a frequent job does, and links to a few of them. */
+  async publishOften (member: Member): Promise<void> {
+    const { dice, clock } = this.#cluster
+    for (let left = dice.between(3, 8); left > 0; left--) {
+      this.publish(member)
+      await clock.advance(dice.of([2000, 10_000]))
+      // Linked versions must not fill the name.
+      if (dice.chance(0.1) && this.#links++ < 2) this.#linkCurrent(member)
+    }
+  }
+
+  #linkCurrent (member: Member): void {
+    this.#actions.run(member, 'link to the current version', async ({ peer, ipfs, life }) => {
+      const current = (await namesOf(peer).get(name))?.current
+      if (current === undefined) return
+      const [pin, content] = [CID.parse(current.cid), CID.parse(current.content)]
+      const { token } = await ipfs.links.create({ pin, content, path: '', label: '' })
+      life.check()
+      this.#history?.linked(member, current.cid, token)
     })
   }
 
@@ -244,6 +279,7 @@ export class NameActions {
       if (version?.name !== name) return
       const { blocks = [], files } = this.#contents.get(version.content) ?? {}
       if (!this.#removed.has(version.cid)) this.#growth?.oracle.pinned(member, detail, keysOf(version, blocks))
+      this.#history?.pinned(member, detail, version, keysOf(version, blocks))
       if (this.#versions.has(version.cid)) return
       if (version.recipientsHash !== undefined) this.#cluster.note(`version ${version.request} is encrypted`)
       this.#encryption?.pinned(version, files)
@@ -251,19 +287,23 @@ export class NameActions {
     })
     peer.addEventListener('pin:removed', ({ detail }) => {
       const version = this.#versions.get(detail.toString())
-      if (version !== undefined && !this.#removed.has(version.cid)) this.#pruned(version)
+      if (version !== undefined && !this.#removed.has(version.cid)) this.#pruned(member, version)
     })
   }
 
-  #pruned (version: NameVersion): void {
-    const text = `retention removed version ${version.request}`
-    this.#cluster.note(text)
-    this.#growth?.oracle.removed(version.cid, text)
+  #pruned (member: Member, version: NameVersion): void {
     const newer = [...this.#versions.values()].filter(({ cid, number }) =>
       cid !== version.cid && number >= version.number
     )
     const contents = new Set(newer.map(({ content }) => content))
-    if (!newer.some((each) => replaces(each, version) && each.writtenAt + gracePeriod <= this.#cluster.clock.now())) {
+    const successors = newer.filter((each) => replaces(each, version))
+    const isEarly = successors.every(({ writtenAt }) => writtenAt + gracePeriod > this.#cluster.clock.now())
+    const isThinned = isEarly && successors.length > 0 && this.#history?.isPublishing(member) === true
+    const text = `${isThinned ? 'thinning' : 'retention'} removed version ${version.request}`
+    this.#cluster.note(text)
+    this.#growth?.oracle.removed(version.cid, text)
+    this.#history?.pruned(member, version.cid, text, isThinned)
+    if (isEarly && !isThinned) {
       this.#violate('names', `${text}, which was a head within the grace period`)
     } else if (contents.size < keep && !contents.has(version.content)) {
       this.#violate('names', `${text}, which had one of the newest contents`)
@@ -273,6 +313,7 @@ export class NameActions {
 
   #release (cid: string): void {
     this.#removed.add(cid)
+    this.#history?.removed(cid)
     const file = this.#acknowledged.get(cid)
     if (file !== undefined) this.#oracle.beginRemoval(file)()
   }
