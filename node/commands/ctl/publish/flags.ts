@@ -27,9 +27,15 @@ export type VersionFlags = Values<typeof versionFlags>
 /** The flags of the commands that upload to a name. Pass the attribute flags through `resolveAttributes`. */
 export const sourceFlags = {
   ...walkFlags,
-  preserveMode: ifGiven(toggle('store permissions, which `get` restores; on for a new private name, and stays on until --preserve-mode=false')),
+  preserveMode: ifGiven(
+    toggle(
+      'store permissions, which `get` restores; on for a new private name, and stays on until --preserve-mode=false'
+    )
+  ),
   preserveMtime: ifGiven(
-    toggle('store modification times, and count a new one as a change; a new private name stores them anyway, until --preserve-mtime=false')
+    toggle(
+      'store modification times, and count a new one as a change; a new private name stores them anyway, until --preserve-mtime=false'
+    )
   )
 } as const
 
