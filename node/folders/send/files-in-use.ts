@@ -4,7 +4,7 @@ import { bytesOfName } from '../../../src/base/encoding/file-names.ts'
 import { shortList } from '../../../src/base/format-list.ts'
 import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { digestOfFile, type Found } from '../disk/files.ts'
+import { digestOfFile, type Found, type Totals } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
 import type { EntryOptions } from './content.ts'
 import type { OpenFolder } from './open-folder.ts'
@@ -15,6 +15,21 @@ export class ChangedFileError extends UsageError {}
 /** Lists the held entries with their reasons. */
 export const listHeld = (held: ReadonlyMap<string, string>): string =>
   shortList(Array.from(held, ([path, reason]) => `${path.toWellFormed()} (${reason})`))
+
+/** Throws if there are held entries, and their earlier content must not go into the new version. */
+export function requireHoldable (
+  { content: { held }, planOptions, ...folder }: OpenFolder,
+  state = folder.state
+): void {
+  // The user may have removed a secret from a file in order to share it.
+  const problem = planOptions.changesRecipients
+    ? 'the recipients were not changed, because every file must be encrypted again'
+    : planOptions.share && state?.current.shared === false
+    ? 'nothing was published, because earlier content must not become public'
+    : undefined
+  if (held.size === 0 || problem === undefined) return
+  throw new UsageError(`${problem}, and these cannot be read: ${listHeld(held)}. Remove the cause, or use --exclude`)
+}
 
 /** Where the local entries are in the name. */
 export interface Placement {
@@ -37,11 +52,21 @@ export class FilesInUse {
   readonly grown = new Set<string>()
   readonly #folder: OpenFolder
   readonly #signal: AbortSignal
-  #hasSentFile = false
+  /** The files and links that the request has, by their local path. */
+  readonly #sent = new Set<string>()
 
   constructor (folder: OpenFolder, signal: AbortSignal) {
     this.#folder = folder
     this.#signal = signal
+  }
+
+  /** The files that the version has from this upload. They can be fewer than planned. */
+  get uploaded (): Totals {
+    const sizes = Array.from(
+      this.#sent,
+      (path) => Number.parseInt(this.#folder.content.log.lastDigestOf(path) ?? '') || 0
+    )
+    return { files: sizes.length, bytes: sizes.reduce((sum, size) => sum + size, 0) }
   }
 
   /**
@@ -50,7 +75,7 @@ export class FilesInUse {
    */
   async *entries (options: EntryOptions, placement: Placement): AsyncGenerator<UploadEntry> {
     const [{ content }, { uploadedAt, heldPaths }] = [this.#folder, placement]
-    this.#requireHoldable()
+    requireHoldable(this.#folder)
     const first = yield* this.#read(options, uploadedAt)
     if (content.kind === 'file' && first.torn.length > 0) {
       throw new ChangedFileError(
@@ -70,22 +95,12 @@ export class FilesInUse {
       )
       for (const path of torn) content.held.set(path, 'it kept changing while it was read')
     }
-    this.#requireHoldable()
-    if (this.#folder.isReadable && this.#folder.state === undefined && content.held.size > 0 && !this.#hasSentFile) {
+    requireHoldable(this.#folder)
+    if (this.#folder.isReadable && this.#folder.state === undefined && content.held.size > 0 && this.#sent.size === 0) {
       throw new UsageError(`nothing was published, because no file can be stored: ${listHeld(content.held)}`)
     }
     const keep = heldPaths()
     if (keep.length > 0) yield correction({ keep })
-  }
-
-  #requireHoldable (): void {
-    const { content: { held }, planOptions } = this.#folder
-    if (held.size === 0 || !planOptions.changesRecipients) return
-    throw new UsageError(
-      `the recipients were not changed, because every file must be encrypted again, and these cannot be read: ${
-        listHeld(held)
-      }. Remove the cause, or use --exclude`
-    )
   }
 
   /** Returns the files whose bytes were sent but are not usable, and the entries that were missing. */
@@ -93,17 +108,16 @@ export class FilesInUse {
     const [{ content }, changed, vanished] = [this.#folder, [] as string[], [] as string[]]
     const onModified = ({ relative }: Found, what: string): void =>
       void (what === 'changed' ? changed : vanished).push(relative)
-    let files = 0
     for await (const entry of content.entries({ ...options, onModified })) {
       const path = uploadedAt(entry.path)
       if (path === undefined) continue
       yield path === entry.path ? entry : { ...entry, path }
-      if (entry.kind !== 'directory' && !content.held.has(entry.path)) files++
+      if (entry.kind !== 'directory' && !content.held.has(entry.path)) this.#sent.add(entry.path)
     }
     this.#folder.disks.requirePresent()
     const torn: string[] = []
     for (const path of changed) if (!await this.#startsAsRead(path)) torn.push(path)
-    this.#hasSentFile ||= files > torn.length
+    for (const path of torn) this.#sent.delete(path)
     return { torn, vanished }
   }
 

@@ -20,6 +20,7 @@ import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { RecordStore } from '../record/store.ts'
 import { rereadDays } from './file-cache.ts'
+import { requireHoldable } from './files-in-use.ts'
 import { type Decide, type OpenFolder, subjectOf } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
@@ -45,9 +46,10 @@ export interface PublishEvents {
 /** Returns the plan for a state of the name. Writes nothing but the cache. */
 export async function planPublish (
   context: ClientContext,
-  { name, local, record, origin, planOptions: options }: OpenFolder,
+  folder: OpenFolder,
   state: NameState | undefined
 ): Promise<PlannedPublish> {
+  const { name, local, record, origin, planOptions: options } = folder
   const open = (version: NameVersion, known?: ReadonlyMap<string, Uint8Array>) => rootOf(context, version, known)
   const plan = await planFolder({ local, record, origin, state, open, options, signal: context.signal })
     .catch((error: unknown) => {
@@ -56,6 +58,7 @@ export async function planPublish (
         ? error.cause
         : rescueRefusal(context, name, 'they cannot be read', error.cause)
     })
+  requireHoldable(folder, state)
   const rescue = state === undefined || plan.rescues.size === 0
     ? undefined
     : await placeRescue(context, state, plan.rescues)

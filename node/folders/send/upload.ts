@@ -20,7 +20,16 @@ export interface UploadResult extends PublishResult {
   readonly uploaded: Totals
   /** The files that have grown since their stored part was read. */
   readonly grown: ReadonlySet<string>
+  /** False if files were held or have vanished, so that the version has other changes than the plan. */
+  readonly isAsPlanned: boolean
 }
+
+const outcomeOf = ({ content, listing }: OpenFolder, { uploaded, grown }: FilesInUse, planned: readonly string[]) => ({
+  uploaded,
+  grown,
+  isAsPlanned: content.held.size === 0
+    && uploaded.files === planned.filter((path) => listing.get(path) === false).length
+})
 
 /** The error codes with which the server reports an unreadable block. `undefined` covers errors of its block store. */
 const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_provider', 'timeout', undefined])
@@ -66,7 +75,7 @@ export async function uploadAll (
   const result = await send().catch(async (error: unknown) =>
     error instanceof ChangedFileError ? await send() : explainOlder(folder)(error)
   )
-  return { ...result, uploaded: totals, grown: inUse.grown }
+  return { ...result, ...outcomeOf(folder, inUse, [...folder.listing.keys()]) }
 }
 
 /** Sends an edit. Returns undefined for a single file that an upload token must send again, because it cannot name a CID. */
@@ -99,5 +108,5 @@ export async function uploadEdit (
         : { kind: 'edit', remove, move, entries: inUse.entries({ selection, ciphertexts }, placement) },
     options
   ).catch(explainOlder(folder))
-  return { ...result, uploaded, grown: inUse.grown }
+  return { ...result, ...outcomeOf(folder, inUse, [...uploads.keys()]) }
 }

@@ -94,5 +94,5 @@ export const calendarVersions = (
 /** Returns the sentence that describes `keepDaily` and `keepMonthly`, or undefined if both are off. */
 export function calendarText ({ keepDaily, keepMonthly }: RetentionSettings): string | undefined {
   const spans = [...keepDaily ? [plural(keepDaily, 'day')] : [], ...keepMonthly ? [plural(keepMonthly, 'month')] : []]
-  return spans.length === 0 ? undefined : `Also keeps the last version of ${spans.join(' and of ')}, in UTC.`
+  return spans.length === 0 ? undefined : `Also keeps the last version of each of ${spans.join(' and ')}, in UTC.`
 }

@@ -12,7 +12,7 @@ import { invalidPath, segmentsOf } from '../../content/adder/tree.ts'
 import { parentsOf, pathBelow } from '../../content/ipfs/dag/path-below.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { correctionJson, maxListBytes } from '../../content/versions/edit-json.ts'
-import { contentOf, nodeAt, StoredNode } from '../../content/versions/merge/nodes.ts'
+import { contentOf, haveSameStoredBytes, nodeAt, StoredNode } from '../../content/versions/merge/nodes.ts'
 import { nameNotFound, type NameState, type NameVersion, type PathRestore } from '../../content/versions/names.ts'
 import { copyDag, invalidRequest } from './sources.ts'
 
@@ -89,7 +89,12 @@ export class EarlierContent {
     const node = state && await this.#nodeAt(state.current, path)
     if (state === undefined || node === undefined) return await folder.set(path, undefined)
     const refused = (reason: string): Error =>
-      new CodedError(`${quoted(path)} cannot keep its earlier content, because ${reason}`, { errorCode: 'pin_refused' })
+      new CodedError(
+        `${
+          quoted(path)
+        } was not stored, and cannot keep its earlier content, because ${reason}. Publish again once the file is not in use, or leave it out`,
+        { errorCode: 'pin_refused' }
+      )
     if (state.current.recipientsHash !== recipientsHash) throw refused('the recipients change')
     // The user may have removed a secret from the file in order to share it.
     if (isShared && !state.current.shared) throw refused('that would become public')
@@ -135,7 +140,17 @@ export class EarlierContent {
       return await folder.set(path, node)
     }
     for (const [name, entry] of entries) {
-      if (entry instanceof StoredNode) await this.#putBack(pathBelow(path, name), entry)
+      const below = pathBelow(path, name)
+      if (entry instanceof StoredNode && !await this.#hasBytes(below, entry)) await this.#putBack(below, entry)
     }
+  }
+
+  /** Returns true if a file differs from the restored one at most in its mode or time. It was then not overwritten. */
+  async #hasBytes (path: string, restored: StoredNode): Promise<boolean> {
+    const { folder, state } = this.#next
+    const { cid } = await folder.entryAt(path) ?? {}
+    if (cid === undefined || cid.equals(restored.cid)) return cid !== undefined
+    const present = state && await this.#nodeAt(state.current, path)
+    return present?.cid.equals(cid) === true && await haveSameStoredBytes(present, restored)
   }
 }

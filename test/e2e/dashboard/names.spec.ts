@@ -86,7 +86,7 @@ for (const mode of ['server', 'tab']) {
     await page.getByLabel('Days to keep').fill('30')
     await page.getByLabel('Monthly versions').fill('6')
     await answer(page, 'will be removed', 'Save')
-    await expect(page.getByText('Also keeps the last version of 30 days and of 6 months')).toBeVisible()
+    await expect(page.getByText('Also keeps the last version of each of 30 days and 6 months')).toBeVisible()
     await expect(page.getByText('Keeps 8 versions, and every version for 30 days')).toBeVisible()
     await click(page, 'Copies…')
     await page.getByText('Custom').click()

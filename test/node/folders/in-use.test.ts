@@ -64,8 +64,9 @@ describe.for([
     for (const path of ['locked', 'private']) disk.deny(at(path))
     const messages = family.listenToJobs()
     const result = await person.runJob(...flags)
-    expect(result).toMatchObject(leftOut('6 entries were left out, and the version has the earlier content'))
+    expect(result).toMatchObject(leftOut('6 entries were left out'))
     expect(result.stderr).toContain('private (permission denied)')
+    expect(result.stdout + result.stderr).toMatch(/Uploaded 2 files .*0 added, 2 changed, 1 removed/s)
     expect(messages.filter((each) => each !== 'progress'))
       .toEqual([{ leftOut: ['busy', 'locked', 'new', 'private', 'rotten', 'small/busy'] }, 'stored'])
     disk.reset()
@@ -139,6 +140,20 @@ it('repeats the upload of a single file once, and then keeps the earlier version
   const { versions } = await family.state()
   expect([versions.length, (await person.run('cat', 'photos')).stdout.slice(0, 2)]).toEqual([1, '1a'])
 })
+
+it.for([[], ['--merge'], ['--dry-run']])(
+  'does not share the earlier content of an unreadable entry with %j',
+  async (flags) => {
+    const { family, person, disk, at } = await start()
+    await person.write({ a: 'a', locked: 'secret', 'private/b': 'secret' })
+    await person.publish()
+    for (const path of ['locked', 'private']) disk.deny(at(path))
+    expect(await person.tryPublish('--share', ...flags)).toMatchObject(
+      leftOut('earlier content must not become public')
+    )
+    expect((await family.state()).current.shared).toBe(false)
+  }
+)
 
 it.for(['--change-recipients', '--share'])('keeps no earlier content with %s', async (flag) => {
   const { family, person, disk, at } = await start()

@@ -1,7 +1,7 @@
 /** `pinswarm name restore`. */
 import { formatDate } from '../../../../src/base/encoding/local-time.ts'
 import { changesBetween } from '../../../../src/content/versions/changes.ts'
-import { haveSameStoredBytes, nodeAt, type TreeNode } from '../../../../src/content/versions/merge/nodes.ts'
+import { haveSameStoredBytes, modeIn, nodeAt, type TreeNode } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { note } from '../../../client/notes.ts'
@@ -56,10 +56,16 @@ async function lastLost (
 
 /** Selects the version if the user has given none. A repeated command selects the same one, instead of going further back. */
 async function earlierVersion (context: CtlContext, state: NameState, path: string): Promise<Found> {
-  const { name, current, versions: [, previous, ...older], versions } = state
+  const { name, current, versions } = state
   const now = await find(context, current, path)
-  const before = previous && await find(context, previous, path)
-  const undone = before && await lacks(before.node, now.node) ? await lastLost(context, before, older) : undefined
+  let undone: Found | undefined
+  // Look at the last change of the path, even if other paths have changed since.
+  for (const [at, version] of versions.entries()) {
+    const before = await find(context, version, path)
+    if (await lacks(before.node, now.node)) undone = await lastLost(context, before, versions.slice(at + 1))
+    else if (!await lacks(now.node, before.node)) continue
+    break
+  }
   const isRepeated = undone !== undefined && !await lacks(now.node, undone.node)
   const found = isRepeated ? undone : await lastLost(context, now, versions.slice(1))
   if (found !== undefined) return found
@@ -94,7 +100,7 @@ This changes the name, and no local folder. \`sync\` receives the change, and \`
       throw new UsageError(
         `${
           JSON.stringify(text)
-        } is not a path inside a name, such as docs/a.txt. \`${program} name ls\` lists the names, and \`${program} name rollback\` restores a whole version`
+        } is not a path inside a name that you can read, such as docs/a.txt. \`${program} name ls\` lists the names, and \`${program} name rollback\` restores a whole version`
       )
     }
     const [{ state, tag }, given] = [target, innerPath(target.path)]
@@ -110,14 +116,29 @@ This changes the name, and no local folder. \`sync\` receives the change, and \`
     await editName(context, state.name, state, async ({ current }) => ({
       source: () => ({ kind: 'edit', entries: [], restore: [{ path, version: version.cid }] }),
       links: [path],
-      check: async ({ content, merges }) => {
+      check: async ({ content, merges, recipientsHash }) => {
         if (context.out.encoding !== 'text') return
         if (content === current.content) {
           return note(context, `${path} is already as in ${source}. To choose another version, see: ${log}`)
         }
         note(context, `Restored ${path} from ${source}.`)
+        const [mode = 0, replaced = mode] = [
+          await modeIn(node),
+          await modeIn((await find(context, current, path)).node)
+        ]
+        if (await node.entries() === undefined && (mode & ~replaced) !== 0) {
+          note(
+            context,
+            `Warning: it has its earlier mode ${mode.toString(8)} again, instead of ${replaced.toString(8)}.`
+          )
+        }
         if (merges === true) return
-        note(context, `To get it onto a disk, run: ${program} get ${quoted(`${state.name}/${path}`)}`)
+        note(
+          context,
+          `To get it onto a disk, run: ${program} get ${recipientsHash === undefined ? '' : '--identity KEYFILE '}${
+            quoted(`${state.name}/${path}`)
+          }`
+        )
       }
     }))
   }

@@ -13,6 +13,7 @@ import { keepUnchanged } from '../../../folders/send/kept-entries.ts'
 import { type OpenFolder } from '../../../folders/send/open-folder.ts'
 import { type PlannedPublish } from '../../../folders/send/publish-folder.ts'
 import { isSite, siteNotes } from '../../../folders/send/site-checks.ts'
+import type { UploadResult } from '../../../folders/send/upload.ts'
 import { quoted } from '../../invocation.ts'
 import { UsageError } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
@@ -82,7 +83,7 @@ async function introduce (context: PublishContext, folder: OpenFolder): Promise<
   }
 }
 
-type Result = Outcome & { readonly grown?: ReadonlySet<string> }
+type Result = Outcome & Partial<Pick<UploadResult, 'grown' | 'isAsPlanned'>>
 
 /** Throws if the version lacks the present content of some files. With `--wait`, that includes a file that has grown. */
 function requireComplete ({ flags }: PublishContext, { content }: OpenFolder, grown: ReadonlySet<string>): void {
@@ -90,7 +91,7 @@ function requireComplete ({ flags }: PublishContext, { content }: OpenFolder, gr
     throw new Error(
       `${
         plural(content.held.size, 'entry was', 'entries were')
-      } left out, and the version has the earlier content, if there was any: ${
+      } left out, so the version has there what the previous one had, which may be nothing: ${
         listHeld(content.held)
       }. Remove the cause and publish again, or use --exclude`
     )
@@ -108,14 +109,14 @@ async function report (
   context: PublishContext,
   folder: OpenFolder,
   applied: PlannedPublish | undefined,
-  { grown = new Set(), ...result }: Result
+  { grown = new Set(), isAsPlanned = true, ...result }: Result
 ): Promise<void> {
   const { name, isReadable, attributes } = folder
   const [state, isFull] = [isReadable && applied ? applied.state : folder.state, applied?.edit === undefined]
   // The files of a full upload can differ from those of the plan.
   const changes = !isReadable
     ? undefined
-    : isFull && state
+    : (isFull && state) || !isAsPlanned
     ? await storedChanges(context, state, result.version)
     : applied?.changes
   if (isReadable && state?.current.shared === true && isFull) {

@@ -139,7 +139,7 @@ With --every or --at, the server of this machine runs the command, and saves it 
     ['publish ./photos --name photos', 'store a version of a folder'],
     ['publish ./photos --name photos --every 1d', 'do that now, and then every day'],
     ['publish ./work --name work --keep-for 90d', 'keep every version for 90 days'],
-    ['publish ./work --name work --keep-monthly 12', 'also keep the last version of 12 months'],
+    ['publish ./work --name work --keep-monthly 12', 'also keep the last version of each of 12 months'],
     ['publish ./photos --name photos --merge', 'add to a folder that other people also change'],
     ['publish ./taxes --name taxes --encrypt-to age1ql3z…', 'store files that the machines cannot read'],
     ['publish ./docs --name docs --share', 'print a link that follows the content'],

@@ -31,6 +31,8 @@ it('undoes the last removal or change of a file, once, and changes nothing else'
   await publish({ later: 'four' })
   for (const path of ['docs/a', 'docs/b']) {
     expect(await run('name', 'restore', path)).toMatchObject(failure(`from version ${id} of `, 0))
+  }
+  for (const path of ['docs/a', 'docs/b']) {
     expect(await run('name', 'restore', path)).toMatchObject(failure(`is already as in version ${id}`, 0))
   }
   expect(await stored()).toEqual({ a: 'two', b: 'two', other: 'x'.repeat(2000), later: 'four' })
@@ -47,6 +49,22 @@ it('puts a folder back with its modes, and keeps the files that were added to it
   for (const path of ['work', 'private/keys/']) await succeed('name', 'restore', `docs@${id}/${path}`)
   expect(await stored()).toEqual({ 'work/a': 'one', 'work/b': 'one', 'work/new': 'two', 'private/keys/c': 'one' })
   expect(statSync(join(await download(), 'private')).mode & 0o777).toBe(0o700)
+})
+
+it('leaves a file of which only the mode has changed, and warns if a restored one is more readable', async () => {
+  const { folder, write, publish, remove, run, download } = await start()
+  await write({ 'd/gone': 'one', 'd/key': 'one', 'd/note': 'one' })
+  for (const path of ['d/key', 'd/note']) chmodSync(join(folder, path), 0o644)
+  const { id } = await publish()
+  remove('d/gone')
+  for (const path of ['d/key', 'd/note']) chmodSync(join(folder, path), 0o600)
+  await publish({ 'd/note': 'two' })
+  expect(await run('name', 'restore', 'docs/d/note')).toMatchObject(
+    failure('earlier mode 644 again, instead of 600', 0)
+  )
+  await run('name', 'restore', `docs@${id}/d`)
+  const copy = await download()
+  expect([textsIn(copy)['d/gone'], statSync(join(copy, 'd/key')).mode & 0o777]).toEqual(['one', 0o600])
 })
 
 it('explains what it cannot restore', async () => {

@@ -12,7 +12,7 @@ it('sets and shows the daily and monthly versions', async () => {
   const described = async () => (await run('name', 'log', 'docs')).stderr
   await publish({ a: 'one' }, '--keep-monthly', '1')
   expect(await described()).toContain(
-    'Keeps 10 versions.\nAlso keeps the last version of 30 days and of 1 month, in UTC.'
+    'Keeps 10 versions.\nAlso keeps the last version of each of 30 days and 1 month, in UTC.'
   )
   await succeed('name', 'set', 'docs', '--keep-daily', '7')
   expect(JSON.parse(await succeed('--enc', 'json', 'name', 'ls')))
