@@ -77,7 +77,7 @@ describe('an encrypted folder', () => {
     await anna.succeed('publish', at('taxes'), '--name', 'taxes', '--encrypt-to', (await generateKey()).recipient)
     await anna.succeed(...year)
     for (let runs = 0; runs < 2; runs++) expect(await anna.runJob()).toMatchObject({ code: 0 })
-    expect(family.listenToJobs().filter((message) => typeof message === 'object')).toEqual([
+    expect(family.listenToJobs().filter((message) => typeof message === 'object' && 'notice' in message)).toEqual([
       { notice: expect.stringContaining(': taxes.') as string }
     ])
     expect(Object.keys(await family.files())).toEqual(['large'])

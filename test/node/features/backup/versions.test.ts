@@ -153,8 +153,8 @@ it('reads each folder once, however many versions have it', async () => {
     for (const file of await toArray(filesOf(await listsIn(join(backup, 'pins')), () => {}))) {
       expect(await check.lossOf(file)).toBeUndefined()
     }
-    // Each version has a root and a top folder of its own.
-    expect(reads).toHaveBeenCalledTimes(3 * 2 + 2)
+    // Each version has a root, a top folder and a file of its own. The mode of a file is in a block with links.
+    expect(reads).toHaveBeenCalledTimes(3 * 3 + 3)
   })
 })
 
