@@ -31,8 +31,8 @@ const rows: ReadonlyArray<readonly [commands: string, advice: string]> = [
     "To check that the files are safe, use 'status'. To check their content, use 'ipfs verify'. To check a backup, use 'backup --verify'"
   ],
   [
-    'undelete, undo, unremove, revert, trash, bin, pin undelete, name undelete, name restore',
-    "To bring back removed files, use 'pin restore'. For an earlier version of a name, use 'name rollback'. For a backup, use 'restore'"
+    'undelete, undo, unremove, revert, trash, bin, pin undelete, name undelete',
+    "To bring back removed files, use 'pin restore'. For a file in a name, use 'name restore'. For a backup, use 'restore'"
   ],
   [
     'update, push, pull',

@@ -17,7 +17,7 @@ it('sets and shows the daily and monthly versions', async () => {
   await succeed('name', 'set', 'docs', '--keep-daily', '7')
   expect(JSON.parse(await succeed('--enc', 'json', 'name', 'ls')))
     .toMatchObject({ current: { keep_for: 0, keep_daily: 7, keep_monthly: 1 } })
-  expect(await run('name', 'set', 'docs', '--keep-daily=-1')).toMatchObject(failure('keep-daily'))
+  expect(await run('name', 'set', 'docs', '--keep-daily=-1')).toMatchObject(failure('keep-daily', 2))
   await succeed('name', 'set', 'docs', '--keep-daily', '0', '--keep-monthly', '0')
   expect(await described()).not.toContain('Also keeps')
 })
