@@ -6,3 +6,5 @@
  */
 export { decryptionWith, encryptionTo, generateKey } from './content/encryption/age.ts'
 export { type Decryption, DecryptionError, type Encryption, InvalidKeyError } from './content/encryption/cipher.ts'
+export type { NameCipher, NameKey } from './content/encryption/hidden-names.ts'
+export { createNameCipher, openNameCipher } from './content/encryption/name-cipher.ts'

@@ -10,6 +10,7 @@ import { quoted } from '../system/shell.ts'
 import { UsageError } from '../system/usage-error.ts'
 import type { ClientContext } from './context.ts'
 import { isUnattended, jobOptions } from './job-run.ts'
+import { writingCipher } from './name-keys.ts'
 import { note } from './notes.ts'
 import { findName, sendVersion } from './send-version.ts'
 import { rootOf } from './versions.ts'
@@ -37,7 +38,11 @@ export async function withoutConflicts (context: ClientContext, given: NameState
   const access: MergeAccess = {
     blocksOf: (version) => rootOf(context, version).blockGet,
     publish: async (openSource, options) =>
-      await sendVersion(context, name, openSource, { ...options, ...isUnattended(job) && jobOptions(job) }),
+      await sendVersion(context, name, openSource, {
+        ...options,
+        nameCipher: await writingCipher(context, given.current),
+        ...isUnattended(job) && jobOptions(job)
+      }),
     canStream: true
   }
   const state = await mergeConflicts(access, given, {

@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
 import { type Change, changesBetween } from '../../src/content/versions/changes.ts'
-import { contentOf, type StoredNode } from '../../src/content/versions/merge/nodes.ts'
+import { contentOf, type StoredNode, withCipher } from '../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../src/content/versions/names.ts'
 import { hasId } from '../../src/content/versions/version-ids.ts'
 import { isTime } from '../../src/content/versions/version-times.ts'
@@ -11,6 +11,7 @@ import { hasPbLinks, inlineBlock } from '../../src/model/blocks/block.ts'
 import { quoted } from '../system/shell.ts'
 import { UsageError } from '../system/usage-error.ts'
 import type { ClientContext } from './context.ts'
+import { requireNameCipher } from './name-keys.ts'
 import { blocksBelow } from './stored-blocks.ts'
 import { usesUploadToken } from './upload-token.ts'
 import { type SelectionContext, selectVersionAt, versionForms } from './version-at.ts'
@@ -68,7 +69,11 @@ export function rootOf (
     if (hasPbLinks({ cid: each, bytes })) recent.set(key, bytes)
     return bytes
   }
-  return contentOf(version, blockGet)
+  const { name, nameKey } = version
+  return contentOf(
+    version,
+    nameKey ? withCipher(blockGet, async () => await requireNameCipher(context, { name, nameKey })) : blockGet
+  )
 }
 
 export const changesOfVersions = (

@@ -24,6 +24,7 @@ export type ErrorCode =
   | 'name_encrypted'
   | 'name_not_found'
   | 'name_shared'
+  | 'names_hidden'
   | 'needs_force'
   | 'no_leader'
   | 'no_provider'
@@ -96,6 +97,7 @@ const statuses = new Map<ErrorCode | undefined, number>([
   ['hidden_file', 409],
   ['name_encrypted', 409],
   ['name_shared', 409],
+  ['names_hidden', 409],
   ['needs_force', 409],
   ['not_manager', 409],
   ['recipients_differ', 409],

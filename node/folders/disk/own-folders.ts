@@ -3,6 +3,7 @@
  * store the cluster's own content again with each upload.
  */
 import { open } from 'node:fs/promises'
+import { basesMarker } from '../../client/state-folder.ts'
 import { withHandle } from '../../system/files.ts'
 
 export interface OwnFolder {
@@ -16,12 +17,6 @@ export interface OwnFolder {
 
 /** The file that identifies the cache folder of `publish`, which changes with each version. */
 export const cacheMarker = { name: 'pinswarm-cache', text: 'pinswarm cache. This folder can be deleted.\n' } as const
-
-/** The file that identifies the state folder with the records of folders, and each `.pinswarm`. */
-export const basesMarker = {
-  name: 'pinswarm-folders',
-  text: 'pinswarm folders. These files tell your changes from those of other people. Do not delete them.\n'
-} as const
 
 const ownFolders: readonly OwnFolder[] = [
   { owner: 'a cluster server', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },

@@ -12,12 +12,12 @@ import { chmod, lchown, lutimes, mkdir, readFile, writeFile } from 'node:fs/prom
 import { join } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
 import { recordFolder } from '../../../src/features/folders/record-folder.ts'
+import { basesMarker, createStateFolder, stateFolder } from '../../client/state-folder.ts'
 import { ownerOf } from '../../system/chown.ts'
 import { codeOf, isNotWritable } from '../../system/files.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import { fileError, onDisk } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
-import { basesMarker } from '../disk/own-folders.ts'
 
 export const sha256 = (text: string): string => hash('sha256', text)
 export const shortHash = (text: string): string => sha256(text).slice(0, 32)
@@ -80,13 +80,6 @@ export const readOwnFile = async (path: string): Promise<string> =>
     flag: constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
   })
 
-/** Returns the folder for the records of this user, or undefined if the user has no home folder. */
-export function stateFolder (environment: Environment): string | undefined {
-  const home = environment['HOME'] && join(environment['HOME'], '.local', 'state')
-  const parent = environment['XDG_STATE_HOME'] || environment['LOCALAPPDATA'] || home
-  return parent === undefined || parent === '' ? undefined : join(parent, 'pinswarm', 'folders')
-}
-
 /** Writes a file unless it exists. */
 async function create (
   path: string,
@@ -106,8 +99,7 @@ export async function makeStateFolder (environment: Environment): Promise<string
   const folder = stateFolder(environment)
   if (folder === undefined) throw new UsageError('there is no home folder')
   try {
-    await mkdir(folder, { recursive: true, mode: 0o700 })
-    await writeFile(join(folder, basesMarker.name), basesMarker.text)
+    await createStateFolder(folder)
     return folder
   } catch (cause) {
     throw fileError('write', folder, cause)

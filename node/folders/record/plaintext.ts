@@ -3,10 +3,11 @@ import { dirname, join, relative, sep } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
 import { recordFolder } from '../../../src/features/folders/record-folder.ts'
 import { type FolderSettings } from '../../../src/features/folders/record.ts'
+import { stateFolder } from '../../client/state-folder.ts'
 import { matcherOf } from '../disk/exclusions.ts'
 import { listedNames, statsOf } from '../disk/inspect.ts'
 import { legacyMarkPrefix, readRecord } from './load.ts'
-import { filesIn, type RecordFile, recordsAmong, recordsInside, shortHash, stateFolder } from './places.ts'
+import { filesIn, type RecordFile, recordsAmong, recordsInside, shortHash } from './places.ts'
 
 /** Finds the files and folders that were published encrypted, or were decrypted by `get`. All paths are real ones. */
 export class EncryptedPaths {

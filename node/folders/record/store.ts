@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { encodeFolderRecord, type StoredRecord } from '../../../src/features/folders/record-codec.ts'
 import type { Base, BaseEntry, FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
 import type { ClientContext } from '../../client/context.ts'
+import { stateFolder } from '../../client/state-folder.ts'
 import { writeDurable } from '../../system/durable-write.ts'
 import { fileVersion, isNotWritable } from '../../system/files.ts'
 import { FileError, fileError, onDisk } from '../disk/files.ts'
@@ -23,7 +24,6 @@ import {
   makeStateFolder,
   noServer,
   shortHash,
-  stateFolder,
   withChecksum
 } from './places.ts'
 

@@ -15,6 +15,7 @@ const ownConflicts = new Set<ErrorCode | undefined>([
   'hidden_file',
   'name_encrypted',
   'name_shared',
+  'names_hidden',
   'recipients_differ'
 ])
 

@@ -5,6 +5,7 @@
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
+import { looksHidden, paddedBytes, tagBytes } from '../../content/encryption/hidden-names.ts'
 import {
   HeadsChangedError,
   type NameHeads,
@@ -21,12 +22,19 @@ import { type Grant, ownerKey, uploadPrefix, uploadQuota } from './tokens.ts'
 
 const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
 
+const shortestPlain = ({ length }: string): number => Math.floor(length * 5 / 8) - tagBytes - paddedBytes + 1
+
 /** Returns a function that counts paths, and throws if there are too many, or if one is too long or too deep. */
 function pathLimit (subject: string): (path: string) => void {
   let count = 0
   return (path) => {
     if (++count > maxEntries) throw forbidden(`${subject} can have at most ${maxEntries} files and folders. Split it`)
-    if (path.length > maxPathLength || path.split('/').length > maxDepth) {
+    // An encrypted segment is longer than the text that it stands for.
+    const length = path.split('/').reduce(
+      (sum, part) => sum + 1 + (looksHidden(part) ? shortestPlain(part) : part.length),
+      -1
+    )
+    if (length > maxPathLength || path.split('/').length > maxDepth) {
       throw forbidden(`a path in ${subject} can have at most ${maxPathLength} characters and ${maxDepth} levels`)
     }
   }
@@ -131,6 +139,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
           storesMtime: options.storesMtime,
           recipientsHash: options.recipientsHash,
           changeRecipients: options.changeRecipients,
+          nameKey: options.nameKey,
+          replacesNameKey: options.replacesNameKey,
           keep: 1,
           // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an
           // ordinary token with the same owner. The two cannot collide, because a token's owner never contains a slash.

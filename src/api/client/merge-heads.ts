@@ -4,11 +4,10 @@ import * as raw from 'multiformats/codecs/raw'
 import { toArray } from '../../base/async/to-array.ts'
 import { errorText } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
-import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { commitChange } from '../../content/versions/commit.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import { type Addition, planEdit } from '../../content/versions/merge/edit-plan.ts'
-import { contentOf, StoredNode } from '../../content/versions/merge/nodes.ts'
+import { contentOf, StoredNode, type VersionBlocks } from '../../content/versions/merge/nodes.ts'
 import { MergeRefusedError, orRefusal, previewMerge } from '../../content/versions/merge/preview.ts'
 import type { Copy } from '../../content/versions/merge/three-way.ts'
 import {
@@ -24,8 +23,8 @@ import type { UploadEntries } from './requests/upload.ts'
 
 export interface MergeAccess {
   /** Returns a reader for the blocks of a version. It must have its own abort signal. */
-  readonly blocksOf: (version: NameVersion) => BlockGet
-  /** Publishes a version of the name. It calls `openSource` again for each attempt. */
+  readonly blocksOf: (version: NameVersion) => VersionBlocks
+  /** Publishes a version of the name. It calls `openSource` again for each attempt, and adds any `nameCipher`. */
   readonly publish: (openSource: () => NameSource<UploadEntries>, options: PublishCallOptions) => Promise<PublishResult>
   /** False in a browser, which must have the whole body of a request before it sends it. */
   readonly canStream: boolean

@@ -8,21 +8,33 @@ import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
 import type { UploadEntries } from './requests/upload.ts'
 
-export const encryptionUnsupported = (cause: unknown): Error =>
-  new ApiError(409, unsupportedEncryption, { cause, errorCode: 'encryption_unsupported' })
+const unsupportedHiding =
+  'the server cannot hide file names, because it runs pinswarm 0.7.0 or earlier. Upgrade it, or use --visible-names'
+
+export const encryptionUnsupported = (cause: unknown, { nameKey }: PublishOptions = {}): Error =>
+  new ApiError(409, nameKey === undefined ? unsupportedEncryption : unsupportedHiding, {
+    cause,
+    errorCode: 'encryption_unsupported'
+  })
 
 /** Returns the source to publish. Throws if it breaks a rule for encrypted names. */
 export async function checkedSource (
   client: JsonClient,
   name: string,
   source: NameSource<UploadEntries>,
-  { recipientsHash, changeRecipients, share, signal }: PublishOptions
+  { recipientsHash, changeRecipients, nameKey, replacesNameKey, share, signal }: PublishOptions
 ): Promise<NameSource<UploadEntries>> {
   if (source.kind === 'path') return source
-  const { kind, entries } = source
-  if (!(Symbol.asyncIterator in entries) && kind === 'edit' && entries.length === 0) return source
+  const { kind } = source
   const routes = clientOf(namesApi, client, { signal })
-  const query = { upload: kind, 'recipients-hash': recipientsHash, 'change-recipients': changeRecipients, share }
+  const query = {
+    upload: kind,
+    'recipients-hash': recipientsHash,
+    'change-recipients': changeRecipients,
+    'name-key': nameKey,
+    'replaces-name-key': replacesNameKey,
+    share
+  }
   try {
     await routes.nameCheck({ name, ...query })
   } catch (error) {

@@ -5,6 +5,7 @@ import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
 import { lacksEncryption, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
+import { type NameCipher, withPlainNames } from '../../content/encryption/hidden-names.ts'
 import { keepEverything, settingsOf } from '../../content/versions/history.ts'
 import type {
   Names,
@@ -17,10 +18,11 @@ import type {
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
-import { encryptedPrefix, namesApi } from '../definitions/names.ts'
+import { encryptedPrefix, hiddenPrefix, namesApi } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
+import { hiddenSource } from './hidden-source.ts'
 import type { JsonClient } from './json-client.ts'
 import { checkedSource, encryptionUnsupported } from './name-check.ts'
 import type { OnUpload } from './requests/counted-body.ts'
@@ -32,6 +34,12 @@ import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from '
 export interface PublishCallOptions extends PublishOptions {
   /** Reports the progress of the upload. */
   readonly onUpload?: OnUpload | undefined
+  /**
+   * Hides the paths and link targets, and sets `nameKey`. Create it with `createNameCipher` from `pinswarm/age` for a
+   * new encrypted name, and with `openNameCipher` for a name that has a `nameKey`.
+   * @default the file names are visible
+   */
+  readonly nameCipher?: NameCipher | undefined
   /** True if the caller has just read the name, and found it unencrypted. This saves a request. @internal */
   readonly isPlainName?: boolean | undefined
 }
@@ -119,21 +127,29 @@ async function requireCalendar (
 
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
-  return {
+  const calls: NameCalls = {
     list: (options) => routes(options).names({ prefix: options?.prefix }),
     get: async (name, options) => await getName(client, name, { signal: options?.signal }),
-    publish: async (name, given, { signal, onUpload, isPlainName, ...options } = {}) => {
+    publish: async (name, given, { nameCipher, ...all } = {}) => {
+      if (nameCipher !== undefined) {
+        return await calls.publish(name, hiddenSource(given, nameCipher), { ...all, nameKey: nameCipher.key })
+          .catch((error: unknown) => {
+            throw withPlainNames(nameCipher, error)
+          })
+      }
+      const { signal, onUpload, isPlainName, ...options } = all
       const isEncrypted = options.recipientsHash !== undefined
       const source = isPlainName === true && !isEncrypted
         ? given
         : await checkedSource(client, parseName(name), given, { ...options, signal })
       const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
+      const prefix = options.nameKey === undefined ? isEncrypted ? encryptedPrefix : undefined : hiddenPrefix
       const input = {
         ...options,
         request: options.request ?? newRequestId(),
         path: source.kind === 'path' ? source.path : undefined,
         // The check may have reached another server, as behind a load balancer.
-        upload: isEncrypted ? encryptedPrefix + (kind ?? 'folder') : kind,
+        upload: prefix === undefined ? kind : prefix + (kind ?? 'folder'),
         name: parseName(name),
         'keep-for': options.keepFor,
         'keep-daily': options.keepDaily,
@@ -150,6 +166,8 @@ export function nameCalls (client: JsonClient): NameCalls {
         'stores-mtime': options.storesMtime?.toString(),
         'recipients-hash': options.recipientsHash,
         'change-recipients': options.changeRecipients,
+        'name-key': options.nameKey,
+        'replaces-name-key': options.replacesNameKey,
         'max-size': options.maxSize,
         'replication-min': options.replicationFactorMin,
         'replication-max': options.replicationFactorMax
@@ -158,7 +176,7 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
-        if (isEncrypted && lacksEncryption(errorText(error))) throw encryptionUnsupported(error)
+        if (prefix !== undefined && lacksEncryption(errorText(error))) throw encryptionUnsupported(error, options)
         if (lacksMoves(errorText(error)) || lacksRestore(errorText(error))) {
           const [release, verb] = source.kind === 'edit' && source.restore?.length
             ? ['0.7.0', 'restore']
@@ -195,4 +213,5 @@ export function nameCalls (client: JsonClient): NameCalls {
     },
     unshare: async (name, options) => await routes(options).nameUnshare({ name: parseName(name) })
   }
+  return calls
 }

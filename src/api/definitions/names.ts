@@ -1,6 +1,7 @@
 /** Routes that list, publish and remove names, which are stable addresses for content that changes. */
 import { asText } from '../../base/encoding/go/json.ts'
 import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
+import type { NameKey } from '../../content/encryption/hidden-names.ts'
 import { unsharedVersionJson, versionJson } from '../../content/versions/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
@@ -25,14 +26,28 @@ const factor = optional(whole('-1 or a whole number', /^(?:-1|\d{1,9})$/))
 const uploadKinds = ['folder', 'file', 'edit', 'move'] as const
 /** Servers up to 0.6.0 refuse a kind with this prefix. They would ignore `recipients-hash`, and store no mark. */
 export const encryptedPrefix = 'encrypted-'
+/** The same for servers up to 0.7.0 and `name-key`. */
+export const hiddenPrefix = 'hidden-'
 const uploadKind = codec<typeof uploadKinds[number]>(
-  (value, at) => choice(uploadKinds).decode(asText(value, at).replace(encryptedPrefix, ''), at),
+  (value, at) => choice(uploadKinds).decode(asText(value, at).replace(/^(?:encrypted|hidden)-/, ''), at),
   (kind) => kind
-).about({ type: 'string', enum: uploadKinds.flatMap((kind) => [kind, encryptedPrefix + kind]) })
+).about({ type: 'string', enum: uploadKinds.flatMap((kind) => [kind, encryptedPrefix + kind, hiddenPrefix + kind]) })
+
+const nameKey = codec<NameKey>(
+  (value, at) => {
+    const [id = '', sealed = ''] = asText(value, at).split('.', 2)
+    return { id, sealed }
+  },
+  ({ id, sealed }) => `${id}.${sealed}`
+).about({ type: 'string' })
 
 const encryption = {
   'recipients-hash': optional(text).about('declares that the files are encrypted to the keys with this hash'),
-  'change-recipients': flag.about('turn on encryption for an existing name, or change its recipients')
+  'change-recipients': flag.about('turn on encryption for an existing name, or change its recipients'),
+  'name-key': optional(nameKey).about(
+    'declares that the paths and link targets are encrypted with this key, as `ID.SEALED`'
+  ),
+  'replaces-name-key': flag.about('let a whole upload replace the key for the file names')
 }
 
 export const namesApi = define({
@@ -64,7 +79,7 @@ export const namesApi = define({
   namePublish: route('POST', '/names/:name', ['pin'], {
     query: {
       upload: optional(uploadKind).about(
-        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request'
+        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request, and `hidden-` those up to 0.7.0'
       ),
       path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
       'max-size': optional(whole()).about('the most bytes to read from `path`. Required for `/ipns/`'),

@@ -6,7 +6,8 @@ import type { AddEntry, EntryAttributes } from '../../content/adder/adder.ts'
 import { nsPerSecond } from '../../content/adder/attributes.ts'
 import type { Part } from './parser.ts'
 
-const maxTargetBytes = 4096
+/** The longest target that systems allow has 4,096 bytes, and 6,580 once it is encrypted. */
+const maxTargetBytes = 8192
 
 /** Extracts the file name from a Content-Disposition header. Quoted names may contain escaped quotes. */
 function fileNameIn (header: string): string {

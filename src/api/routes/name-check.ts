@@ -17,6 +17,8 @@ export const nameCheckRoute = (namesOf: (context: RouteContext) => Names): RestR
       kind: input.upload ?? 'folder',
       recipientsHash: input['recipients-hash'],
       changeRecipients: input['change-recipients'],
+      nameKey: input['name-key'],
+      replacesNameKey: input['replaces-name-key'],
       share: input.share
     })
   }, namesOf)

@@ -108,6 +108,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         storesMtime: input['stores-mtime'],
         recipientsHash: input['recipients-hash'],
         changeRecipients: input['change-recipients'],
+        nameKey: input['name-key'],
+        replacesNameKey: input['replaces-name-key'],
         maxSize: input['max-size'],
         // If a caller with an upload token gives no size, use Content-Length. An upload that exceeds the quota can then
         // be refused up front, before it uses up the daily limit of the token's owner.

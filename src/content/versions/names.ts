@@ -2,6 +2,7 @@
 import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import type { AddEntry } from '../adder/adder.ts'
+import type { NameKey } from '../encryption/hidden-names.ts'
 
 /**
  * The attributes that the commands and the dashboard store when they upload to a name. A server only records these
@@ -43,6 +44,8 @@ export interface NameSettings extends RetentionSettings, AttributeSettings {
   readonly hidden: readonly string[]
   /** Present if the files are encrypted. It is the SHA-256 hash, in hex, of the sorted age public keys. */
   readonly recipientsHash?: string | undefined
+  /** Present if the file names and the targets of symbolic links are encrypted too. */
+  readonly nameKey?: NameKey | undefined
 }
 
 /**
@@ -240,6 +243,14 @@ export interface PublishOptions extends AbortOptions {
    * @default false
    */
   readonly changeRecipients?: boolean | undefined
+  /**
+   * Declares that all paths and link targets in the request are encrypted with this key. It is required to change the
+   * paths of a name that has one, and must then have the same ID. `changeRecipients` allows another key, or none.
+   * @default the file names are visible
+   */
+  readonly nameKey?: NameKey | undefined
+  /** Allows a `folder` or a `file` to replace the `nameKey` of a name that has one. @default false */
+  readonly replacesNameKey?: boolean | undefined
   /** The most bytes to read from a `path` source. @default unlimited */
   readonly maxSize?: number | undefined
   /** The expected size of the upload in bytes. Peers with that much free space are preferred. @default unknown */

@@ -1,12 +1,15 @@
 /** The rules that keep an encrypted name encrypted. Clients apply them before an upload, and servers enforce them. */
 import { CodedError, type ErrorCode, errorCodeOf } from '../../base/error-codes.ts'
+import { namesHidden } from '../encryption/hidden-names.ts'
 import { headsOf } from './history.ts'
 import type { NameHeads, NameSource, NameVersion, PublishOptions } from './names.ts'
 import { sitePrefix } from './syntax.ts'
 
-type Heads = ReadonlyArray<Pick<NameVersion, 'recipientsHash' | 'shared'>>
+type Heads = ReadonlyArray<Pick<NameVersion, 'recipientsHash' | 'nameKey' | 'shared'>>
 
-export interface NameWrite extends Pick<PublishOptions, 'recipientsHash' | 'changeRecipients' | 'share'> {
+export interface NameWrite
+  extends Pick<PublishOptions, 'recipientsHash' | 'changeRecipients' | 'nameKey' | 'replacesNameKey' | 'share'>
+{
   /** `rollback` publishes the content of one of the name's own versions again. */
   readonly kind: NameSource['kind'] | 'rollback'
 }
@@ -18,8 +21,15 @@ export const recipientsHashesOf = (heads: Heads): readonly string[] => [
 
 export const isEncrypted = (state: NameHeads | undefined): boolean => recipientsHashesOf(headsOf(state)).length > 0
 
+/** Returns a text that is equal for two versions if files and paths can be taken from one into the other. */
+export const keysOf = (
+  { recipientsHash, nameKey }: Pick<NameVersion, 'recipientsHash' | 'nameKey'>
+): string | undefined => recipientsHash && `${recipientsHash} ${nameKey?.id ?? 'visible'}`
+
+const distinctKeys = (heads: Heads): ReadonlySet<string> => new Set(heads.flatMap((head) => keysOf(head) ?? []))
+
 /** Returns true if the heads are encrypted to different keys, so that they cannot be merged. */
-export const hasMixedKeys = (state: NameHeads): boolean => recipientsHashesOf(headsOf(state)).length > 1
+export const hasMixedKeys = (state: NameHeads): boolean => distinctKeys(headsOf(state)).size > 1
 
 const refusal = (name: string, problem: string, errorCode: ErrorCode): Error =>
   new CodedError(`${JSON.stringify(name)} ${problem}`, { errorCode })
@@ -47,6 +57,15 @@ export const otherRecipientsRefusal = (name: string): Error =>
 
 export const unsupportedEncryption = 'the server does not support encrypted names. It needs pinswarm 0.7.0 or later'
 
+function otherNameKeyRefusal (name: string, heads: Heads, { kind, nameKey }: NameWrite): Error {
+  const problem = kind === 'rollback'
+    ? 'has another key for its file names than that version. Download the version, and publish its files again'
+    : nameKey !== undefined && heads.every((head) => head.nameKey === undefined)
+    ? 'has visible file names. To hide them, upload all files again with "publish --hide-names"'
+    : 'has another key for its file names. To use that key, run "pinswarm name unlock"'
+  return refusal(name, problem, 'recipients_differ')
+}
+
 /** Throws unless the files of `write` may go into a version that replaces these heads. The current one is first. */
 export function checkRecipients (name: string, heads: Heads, write: NameWrite): void {
   const { kind, recipientsHash } = write
@@ -54,6 +73,11 @@ export function checkRecipients (name: string, heads: Heads, write: NameWrite): 
   const isPublic = write.share === true || name.startsWith(sitePrefix)
   if (recipientsHash === undefined && hashes.length === 0) return
   if (isPublic) throw sharingRefusal(name)
+  const isWhole = kind === 'folder' || kind === 'file'
+  const isKeyless = write.nameKey === undefined && kind !== 'rollback' && !(isWhole && write.changeRecipients === true)
+  if (isKeyless && heads.some(({ nameKey }) => nameKey !== undefined)) {
+    throw namesHidden(name, 'Changing them needs their key, and pinswarm 0.8.0 or later')
+  }
   if (recipientsHash === undefined) {
     throw kind === 'rollback'
       ? refusal(
@@ -66,7 +90,7 @@ export function checkRecipients (name: string, heads: Heads, write: NameWrite): 
   if (hashes.length === 0 && heads.some(({ shared }) => shared)) {
     throw refusal(name, 'is shared, so it cannot be encrypted. Unshare it first, or use another name', 'name_shared')
   }
-  if (heads.length === 0 || (write.changeRecipients === true && (kind === 'folder' || kind === 'file'))) return
+  if (heads.length === 0 || (write.changeRecipients === true && isWhole)) return
   if (hashes.length === 0) {
     throw refusal(
       name,
@@ -83,8 +107,12 @@ export function checkRecipients (name: string, heads: Heads, write: NameWrite): 
       )
       : otherRecipientsRefusal(name)
   }
+  const isRekeyed = write.replacesNameKey === true && isWhole && hashes.length === 1
+    && heads.every((head) => head.recipientsHash === undefined || head.nameKey !== undefined)
+  if (isRekeyed) return
+  if (!distinctKeys(heads).has(keysOf(write) ?? '')) throw otherNameKeyRefusal(name, heads, write)
   // Otherwise, a writer with the former recipients could undo a concurrent change of recipients unnoticed.
-  if (hashes.length > 1 && kind !== 'rollback') {
+  if (distinctKeys(heads).size > 1 && kind !== 'rollback') {
     throw refusal(
       name,
       'has conflicting versions with different recipients. Choose one with "name rollback"',

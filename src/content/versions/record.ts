@@ -9,12 +9,16 @@ import type { Block } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
 import { writerKey } from '../../model/pin/versions.ts'
+import { type EncryptionMark, markIn } from './encryption-mark.ts'
 import { maxVersions, recordedKeepFor } from './history.ts'
 import type { Ancestry, AttributeSettings, NameVersion, RetentionSettings, VersionRecord } from './names.ts'
-import { isRecipientsHash, isValidName, recordKey, versionPrefix } from './syntax.ts'
+import { isValidName, recordKey, versionPrefix } from './syntax.ts'
 
-/** Encrypted versions have a format of their own, so that releases up to 0.6.0 do not add plaintext to their names. */
-const [plainFormat, encryptedFormat] = [1, 2]
+/**
+ * Encrypted versions have a format of their own, so that releases up to 0.6.0 do not add plaintext to their names. The
+ * third format keeps 0.7.0 from adding plain file names to hidden ones.
+ */
+const [plainFormat, encryptedFormat, hiddenFormat] = [1, 2, 3]
 /** The maximum length of an encoded record, in characters. This is enough for about 900 authors. */
 const maxRecordLength = 65_536
 /**
@@ -47,8 +51,8 @@ const attributeSettingsIn = (
 export const encodeRecord = (
   { name, content, size, author, number, time, seen, request, keep, keepFor, hidden, ...optional }: VersionRecord
 ): string => {
-  const { ancestry, merges, rolledBack, recipientsHash } = optional
-  const format = recipientsHash === undefined ? plainFormat : encryptedFormat
+  const { ancestry, merges, rolledBack, recipientsHash, nameKey } = optional
+  const format = recipientsHash === undefined ? plainFormat : nameKey === undefined ? encryptedFormat : hiddenFormat
   const fields = { format, name, content, size, author, number, time, seen, request, keep }
   const { keepDaily: daily, keepMonthly: monthly = 0, allowsThinning } = optional
   return JSON.stringify({
@@ -57,6 +61,7 @@ export const encodeRecord = (
     hidden,
     ...attributeSettingsIn(optional),
     recipientsHash,
+    nameKey: nameKey && { id: nameKey.id, sealed: nameKey.sealed },
     ancestry,
     merges,
     rolledBack,
@@ -128,7 +133,7 @@ function fieldsOf ({ name, metadata }: VersionPin): Readonly<Record<string, unkn
  */
 export function hasUnknownFormat (pin: VersionPin): boolean {
   const found = fieldsOf(pin)?.['format']
-  return isCount(found) && found > encryptedFormat
+  return isCount(found) && found > hiddenFormat
 }
 
 /**
@@ -169,10 +174,11 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
 
 /** Returns the fields of a record that depend on its format, or undefined if they or the format are invalid. */
 function encryptionIn (
-  { format, recipientsHash }: Readonly<Record<string, unknown>>
-): Pick<VersionRecord, 'recipientsHash'> | undefined {
+  { format, ...fields }: Readonly<Record<string, unknown>>
+): EncryptionMark | Record<string, never> | undefined {
   if (format === plainFormat) return {}
-  return format === encryptedFormat && isRecipientsHash(recipientsHash) ? { recipientsHash } : undefined
+  const mark = markIn(format === hiddenFormat ? fields : { recipientsHash: fields['recipientsHash'] })
+  return format === (mark?.nameKey === undefined ? encryptedFormat : hiddenFormat) ? mark : undefined
 }
 
 function validRecord (pin: VersionPin, text: string): VersionRecord | undefined {

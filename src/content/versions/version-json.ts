@@ -13,6 +13,11 @@ import {
 } from '../../base/encoding/json-codec.ts'
 import type { NameVersion, UnsharedVersion } from './names.ts'
 
+export const nameKeyJson = struct({
+  id: text,
+  sealed: text.about('the key, encrypted with age to the recipients, in base64url')
+})
+
 const fields = {
   cid: cid.about('identifies the version, and is the CID of its pin'),
   name: text,
@@ -42,6 +47,7 @@ const fields = {
   storesMode: optional(boolean).about('true if uploads to the name should store modes'),
   storesMtime: optional(boolean).about('true if uploads to the name should store modification times'),
   recipientsHash: optional(text).about('present if the files are encrypted: the hash of the sorted public keys'),
+  nameKey: optional(nameKeyJson).about('present if the file names are encrypted too'),
   shared: boolean,
   writer: optional(text).about(
     'a label for the machine or token that wrote the version. An upload token does not get it'

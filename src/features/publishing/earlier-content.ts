@@ -14,6 +14,7 @@ import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { correctionJson, maxListBytes } from '../../content/versions/edit-json.ts'
 import { contentOf, haveSameStoredBytes, nodeAt, StoredNode } from '../../content/versions/merge/nodes.ts'
 import { nameNotFound, type NameState, type NameVersion, type PathRestore } from '../../content/versions/names.ts'
+import { keysOf } from '../../content/versions/recipients.ts'
 import { copyDag, invalidRequest } from './sources.ts'
 
 /** The version that is being built. */
@@ -22,7 +23,8 @@ export interface NewVersion {
   readonly state: NameState | undefined
   readonly folder: FolderEdit
   readonly isShared: boolean
-  readonly recipientsHash: string | undefined
+  /** The result of `keysOf`. */
+  readonly keys: string | undefined
   readonly put: PutBlock
   readonly signal: AbortSignal
   /** Returns a reader for the blocks of a version. */
@@ -49,10 +51,10 @@ export class EarlierContent {
 
   /** The blocks are sent again, because the holders may have changed, and retention may remove that version. */
   async restore ({ path: given, version: cid }: PathRestore): Promise<void> {
-    const [{ name, state, recipientsHash }, path] = [this.#next, innerPath(given)]
+    const [{ name, state, keys }, path] = [this.#next, innerPath(given)]
     const version = state?.versions.find((each) => each.cid === cid)
     if (version === undefined) throw nameNotFound(name, cid)
-    if (version.recipientsHash !== recipientsHash) {
+    if (keysOf(version) !== keys) {
       throw new CodedError(
         `that version is not encrypted to the present keys of the name. Download ${quoted(path)}, and upload it again`,
         { errorCode: 'recipients_differ' }
@@ -85,7 +87,7 @@ export class EarlierContent {
   }
 
   async #keep (path: string): Promise<void> {
-    const { state, folder, isShared, recipientsHash, relyOnCurrent } = this.#next
+    const { state, folder, isShared, keys, relyOnCurrent } = this.#next
     const node = state && await this.#nodeAt(state.current, path)
     if (state === undefined || node === undefined) return await folder.set(path, undefined)
     const refused = (reason: string): Error =>
@@ -95,7 +97,7 @@ export class EarlierContent {
         } was not stored, and cannot keep its earlier content, because ${reason}. Publish again once the file is not in use, or leave it out`,
         { errorCode: 'pin_refused' }
       )
-    if (state.current.recipientsHash !== recipientsHash) throw refused('the recipients change')
+    if (keysOf(state.current) !== keys) throw refused('the keys change')
     // The user may have removed a secret from the file in order to share it.
     if (isShared && !state.current.shared) throw refused('that would become public')
     await relyOnCurrent()
@@ -106,7 +108,10 @@ export class EarlierContent {
   async #nodeAt (version: NameVersion, path: string): Promise<StoredNode | undefined> {
     const [read, { signal }] = [this.#next.readerOf(CID.parse(version.cid)), this.#next]
     const root = this.#roots.get(version.cid)
-      ?? contentOf(version, async (cid, options) => await read(cid, { ...options, signal }))
+      ?? contentOf(
+        { content: version.content, size: version.size },
+        async (cid, options) => await read(cid, { ...options, signal })
+      )
     this.#roots.set(version.cid, root)
     const node = await nodeAt(root, path)
     return node instanceof StoredNode ? node : undefined

@@ -6,6 +6,7 @@ import type { PeerContext } from '../../cluster/components.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { ageHeader } from '../../content/encryption/cipher.ts'
+import { looksHidden, type NameKey, namesHidden } from '../../content/encryption/hidden-names.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
@@ -14,11 +15,13 @@ import type { NameSource, NameState, PublishOptions } from '../../content/versio
 import {
   checkRecipients,
   isEncrypted,
+  keysOf,
   type NameWrite,
   otherRecipientsRefusal,
   plaintextRefusal,
   recipientsHashesOf
 } from '../../content/versions/recipients.ts'
+import { invalidRequest } from './sources.ts'
 
 const header = new TextEncoder().encode(ageHeader)
 
@@ -54,17 +57,35 @@ export class EncryptedContentCheck {
     base: NameState | undefined,
     kind: NameSource['kind']
   ) {
-    const { changeRecipients, share } = request
+    const { changeRecipients, replacesNameKey, share } = request
     const inherited = kind === 'edit' ? recipientsHashesOf(headsOf(base))[0] : undefined
     this.#components = components
     this.#request = request
     this.#base = base
-    this.#write = { kind, changeRecipients, share, recipientsHash: request.recipientsHash ?? inherited }
+    const recipientsHash = request.recipientsHash ?? inherited
+    const keys = keysOf({ recipientsHash, nameKey: request.nameKey })
+    // A writer cannot replace the sealed form of a key, from which other computers get it.
+    const nameKey = request.nameKey && (headsOf(base).find((head) => keysOf(head) === keys) ?? request).nameKey
+    if (nameKey !== undefined && recipientsHash === undefined) {
+      throw invalidRequest('name-key', 'requires recipients-hash')
+    }
+    this.#write = { kind, changeRecipients, replacesNameKey, share, recipientsHash, nameKey }
   }
 
   /** The hash that the new version gets. It is undefined if the version is not encrypted. */
   get recipientsHash (): string | undefined {
     return this.#write.recipientsHash
+  }
+
+  /** The key for the file names of the new version, if they are hidden. */
+  get nameKey (): NameKey | undefined {
+    return this.#write.nameKey
+  }
+
+  /** Throws if a path or the target of a link should be hidden, but is not. The error does not repeat it. */
+  requireHidden (text: string): void {
+    if (this.nameKey === undefined || text.split('/').every((part) => part === '' || looksHidden(part))) return
+    throw namesHidden(this.#request.name, 'Encrypt each path and link target with their key')
   }
 
   /** Throws unless the new version may replace the heads of `state`. */
@@ -79,6 +100,8 @@ export class EncryptedContentCheck {
   /** Checks the entries of an upload, each before any of its content is stored. */
   async *entries (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
     for await (const entry of entries) {
+      if (this.#write.kind !== 'file') this.requireHidden(entry.path)
+      if (entry.kind === 'symlink') this.requireHidden(entry.target)
       if (entry.kind !== 'file') yield entry
       else if (this.#request.recipientsHash === undefined) throw plaintextRefusal(this.#request.name)
       else yield { ...entry, content: withHeader(entry.content, entry.path), whole: undefined }
@@ -101,11 +124,14 @@ export class EncryptedContentCheck {
     const mark = marks.find((each) => each === wanted) ?? marks[0]
     if (mark !== undefined && mark !== (declared ?? mark)) throw otherRecipientsRefusal(name)
     const isRollback = same.length > 0 && (mark !== undefined || declared === undefined)
-    if (isRollback) this.#write = { ...this.#write, kind: 'rollback', recipientsHash: mark }
+    const { nameKey } = same.find(({ recipientsHash }) => recipientsHash === mark) ?? {}
+    if (isRollback) this.#write = { ...this.#write, kind: 'rollback', recipientsHash: mark, nameKey }
     await this.require(this.#base)
     if (isRollback || declared === undefined) return
     for await (const entry of pathsBelow({ path: '', cid }, blockGet, options)) {
+      this.requireHidden(entry.path)
       const node = await readContent(entry.cid.toString(), blockGet, options)
+      if (node.kind === 'symlink') this.requireHidden(node.target)
       if (node.kind !== 'file') continue
       const start = node.content({ offset: 0n, length: BigInt(Math.min(Number(node.size), header.length + 1)) })
       for await (const _ of withHeader(start, entry.path));

@@ -23,6 +23,7 @@ import type {
   PublishRestrictions,
   PublishResult
 } from '../../content/versions/names.ts'
+import { keysOf } from '../../content/versions/recipients.ts'
 import { encodeRecord, versionBlocks, versionOf } from '../../content/versions/record.ts'
 import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
 import { fit } from '../../model/pin/fit.ts'
@@ -122,7 +123,7 @@ export class Publication {
       state: this.#base?.state,
       folder,
       isShared: share === true,
-      recipientsHash: encryption.recipientsHash,
+      keys: keysOf(encryption),
       put: this.#put,
       signal,
       readerOf: (version) => blockReader(this.#components, version),
@@ -156,6 +157,9 @@ export class Publication {
     const { state: { current: { content, size } }, pin } = await this.#relyOnBase()
     const blockGet = blockReader(this.#components, pin.cid)
     const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal: this.#request.signal })
+    for (const path of [...remove, ...move.flatMap(({ from, to }) => [from, to])]) {
+      this.#request.encryption.requireHidden(path)
+    }
     for (const path of remove) await folder.remove(path)
     for (const { from, to } of move) await folder.move(from, to)
     return folder
@@ -188,9 +192,9 @@ export class Publication {
     // If the content reuses blocks of the base version, require that the name's heads have not changed since the
     // request began. Otherwise the new version would silently undo one that was published during the upload.
     const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
-    const { recipientsHash } = request.encryption
+    const { recipientsHash, nameKey } = request.encryption
     const hidden = this.#check?.allowed ?? request.hidden
-    const settings = settingsFor(state, { ...request, replaces, hidden, recipientsHash })
+    const settings = settingsFor(state, { ...request, replaces, hidden, recipientsHash, nameKey })
     await request.encryption.require(state)
     if (this.#base?.state.current.shared === true && state?.current.shared !== true) {
       throw new PinRefusedError('the name was unshared or removed during the upload, so nothing was published')

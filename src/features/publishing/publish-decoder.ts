@@ -17,6 +17,7 @@ import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { editFields } from '../../content/versions/edit-json.ts'
 import type { NameSource, PublishOptions } from '../../content/versions/names.ts'
+import { nameKeyJson } from '../../content/versions/version-json.ts'
 import type { PublishPart } from '../../network/rpc/methods.ts'
 import { fewerCopiesFlag } from './publish-encoder.ts'
 
@@ -37,10 +38,20 @@ const optionFields = {
   ),
   ...fieldsOf(['hidden', 'replaces'], optional(listOf(text))),
   ...fieldsOf(
-    ['share', 'refuseShrink', 'preserveMode', 'preserveMtime', 'storesMode', 'storesMtime', 'changeRecipients'],
+    [
+      'share',
+      'refuseShrink',
+      'preserveMode',
+      'preserveMtime',
+      'storesMode',
+      'storesMtime',
+      'changeRecipients',
+      'replacesNameKey'
+    ],
     optional(boolean)
   ),
-  ...fieldsOf(['request', 'recipientsHash'], optional(text))
+  ...fieldsOf(['request', 'recipientsHash'], optional(text)),
+  nameKey: optional(nameKeyJson)
 } satisfies Record<
   Exclude<
     keyof PublishOptions,

@@ -2,6 +2,7 @@
 import { systemClock } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
+import { isNameKey } from '../../content/encryption/hidden-names.ts'
 import { defaultSettings, headsOf, maxVersions, settingsOf } from '../../content/versions/history.ts'
 import type {
   NameSettings,
@@ -11,6 +12,7 @@ import type {
   PublishRestrictions
 } from '../../content/versions/names.ts'
 import { HeadsChangedError } from '../../content/versions/names.ts'
+import { keysOf } from '../../content/versions/recipients.ts'
 import { thinnableVersions } from '../../content/versions/retention.ts'
 import { isRecipientsHash } from '../../content/versions/syntax.ts'
 import { isLower, isSameRetention, retentionFor, tooManyVersions } from './retention-rules.ts'
@@ -27,6 +29,9 @@ export function validateOptions (options: PublishOptions): void {
   const keepFor = options.keepFor ?? options.defaultKeepFor ?? 0
   if (recipientsHash === undefined ? changeRecipients === true : !isRecipientsHash(recipientsHash)) {
     throw invalidRequest('recipients-hash', 'must be a SHA-256 hash in lowercase hex. change-recipients requires it')
+  }
+  if (options.nameKey !== undefined && !isNameKey(options.nameKey)) {
+    throw invalidRequest('name-key', 'must be 32 hex digits, a period, and the sealed key in base64url')
   }
   // `keep` must stay below `maxVersions`. Otherwise a name at the limit would be stuck: no version could be added, and
   // retention would remove none.
@@ -87,7 +92,7 @@ export function settingsFor (
   options: PublishOptions & PublishRestrictions
 ): NameSettings {
   requireHeads(state, options)
-  const { recipientsHash } = options
+  const { recipientsHash, nameKey } = options
   // An encrypted version is never shared, so `checkRecipients` decides whether it may replace a shared one.
   if (state?.current.shared === true && options.share !== true && recipientsHash === undefined) {
     throw new CodedError(
@@ -102,7 +107,7 @@ export function settingsFor (
   if (state !== undefined && isLower(retention, inherited)) options.onLowerRetention?.()
   const { hidden = inherited.hidden, storesMode = inherited.storesMode, storesMtime = inherited.storesMtime } = options
   const allowed = [...new Set([...defaultSettings.hidden, ...hidden])].sort()
-  return { ...retention, hidden: allowed, storesMode, storesMtime, recipientsHash }
+  return { ...retention, hidden: allowed, storesMode, storesMtime, recipientsHash, nameKey }
 }
 
 /** Returns true if the name has no conflicts, and its current version has the wanted content, settings and sharing. */
@@ -111,7 +116,8 @@ export const isUnchanged = (
   wanted: NameSettings & { readonly content: string, readonly shared: boolean }
 ): boolean =>
   state.conflicts.length === 0 && sameItems(state.current.hidden, wanted.hidden)
-  && (['content', 'shared', 'recipientsHash'] as const).every((key) => state.current[key] === wanted[key])
+  && (['content', 'shared'] as const).every((key) => state.current[key] === wanted[key])
+  && keysOf(state.current) === keysOf(wanted)
   && isSameRetention(settingsOf(state), wanted)
   && (['storesMode', 'storesMtime'] as const).every((key) => settingsOf(state)[key] === wanted[key])
 

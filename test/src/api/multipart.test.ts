@@ -184,7 +184,7 @@ test('rejects malformed bodies', async () => {
   await expect(
     text(
       `--B\r\nContent-Disposition: form-data; filename="l"\r\nContent-Type: application/symlink\r\n\r\n${
-        'x'.repeat(5000)
+        'x'.repeat(9000)
       }\r\n--B--`
     )
   ).rejects.toThrow('target too long')

@@ -4,10 +4,11 @@ import { errorText } from '../../../../src/base/component.ts'
 import { segmentsOf } from '../../../../src/content/adder/tree.ts'
 import { commitChange } from '../../../../src/content/versions/commit.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
-import type { NameSource, NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
+import type { NameSource, NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { withoutConflicts } from '../../../client/merge-heads.ts'
+import { writingCipher } from '../../../client/name-keys.ts'
 import { note } from '../../../client/notes.ts'
-import { sendVersion } from '../../../client/send-version.ts'
+import { type SendOptions, sendVersion } from '../../../client/send-version.ts'
 import { StoredPaths } from '../../../client/stored-paths.ts'
 import { publishOptionsOf } from '../../../client/version-options.ts'
 import { rootOf } from '../../../client/versions.ts'
@@ -25,7 +26,7 @@ type Context = CommandContext<typeof versionFlags>
 export interface PathEdit {
   /** Opens the edit. It is called again if the request is repeated. */
   readonly source: () => NameSource<UploadEntries>
-  readonly options?: PublishOptions
+  readonly options?: SendOptions
   readonly uploaded?: Totals
   /** The new paths that may be symbolic links. A warning names those that a site cannot serve. */
   readonly links?: readonly string[]
@@ -100,10 +101,11 @@ export async function editName<State extends NameState | undefined, Edit extends
   prepare: (state: State | NameState) => Promise<Edit>
 ): Promise<{ readonly edit: Edit, readonly version: NameVersion }> {
   return await commitChange<State | NameState, { edit: Edit, version: NameVersion }>(found, async (given) => {
+    const nameCipher = given && await writingCipher(context, given.current)
     const state = given && await withoutConflicts(context, given)
     const edit = await prepare(state ?? given)
     const replaces = headsOf(state).map(({ cid }) => cid)
-    const options = { ...publishOptionsOf(context.flags, state), ...edit.options, replaces }
+    const options = { ...publishOptionsOf(context.flags, state), nameCipher, ...edit.options, replaces }
     const outcome = await sendVersion(context, name, edit.source, options).catch(orShortVersion(context, name))
     await report(context, edit, outcome, state)
     return { edit, version: outcome.version }

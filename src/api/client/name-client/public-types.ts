@@ -1,5 +1,6 @@
 /** The public types of the names API, which the package's entry points re-export. */
 export type { Decryption, Encryption } from '../../../content/encryption/cipher.ts'
+export type { NameCipher, NameKey } from '../../../content/encryption/hidden-names.ts'
 export type {
   Ancestry,
   AttributeSettings,

@@ -7,6 +7,7 @@ import { inlineBlock } from '../../../model/blocks/block.ts'
 import type { EntryAttributes } from '../../adder/adder.ts'
 import type { Linked } from '../../adder/directory.ts'
 import { attributesIn } from '../../adder/folder-edit.ts'
+import { type NameCipher, namesHidden } from '../../encryption/hidden-names.ts'
 import { directoryLinks } from '../../ipfs/dag/content-reader.ts'
 import { fileContent } from '../../ipfs/dag/file-content.ts'
 import type { BlockGet } from '../../ipfs/dag/resolve.ts'
@@ -69,17 +70,24 @@ export type StoredContent =
     readonly chunks: () => AsyncGenerator<Uint8Array>
   }
 
+/** Reads the blocks of a version. If its file names are hidden, `cipher` returns their cipher, or rejects without the key. */
+export type VersionBlocks = BlockGet & { readonly cipher?: (() => Promise<NameCipher>) | undefined }
+
+/** Returns a reader with which stored nodes have plain names and link targets. */
+export const withCipher = (blockGet: BlockGet, cipher: VersionBlocks['cipher']): VersionBlocks =>
+  Object.assign<BlockGet, Pick<VersionBlocks, 'cipher'>>(async (...args) => await blockGet(...args), { cipher })
+
 /** An entry of a version. `size` is the size of its blocks. */
 export class StoredNode implements TreeNode, Linked {
   readonly cid: CID
   readonly size: number
-  readonly blockGet: BlockGet
+  readonly blockGet: VersionBlocks
   readonly newMode: number | undefined
   #entries: Promise<Entries | undefined> | undefined
   #mode: number | undefined
 
   /** `blockGet` must have its own abort signal. */
-  constructor ({ cid, size }: Linked, blockGet: BlockGet, newMode?: number) {
+  constructor ({ cid, size }: Linked, blockGet: VersionBlocks, newMode?: number) {
     this.cid = cid
     this.newMode = newMode
     this.size = size
@@ -104,7 +112,9 @@ export class StoredNode implements TreeNode, Linked {
   /** Returns undefined for a folder. */
   async content (): Promise<StoredContent | undefined> {
     const node = await this.#decode()
-    if (node.kind === 'symlink') return node
+    if (node.kind === 'symlink') {
+      return { kind: 'symlink', target: (await this.blockGet.cipher?.())?.decrypt(node.target) ?? node.target }
+    }
     if (node.kind !== 'file' && node.kind !== 'raw') return undefined
     const size = node.kind === 'file' ? node.size : BigInt(node.bytes.length)
     return {
@@ -125,8 +135,9 @@ export class StoredNode implements TreeNode, Linked {
     const node = await this.#decode()
     this.#mode = node.kind === 'symlink' ? undefined : node.metadata?.mode
     if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
-    const entries = new Map<string, StoredNode>()
-    for await (const { name, cid, size } of directoryLinks(node, this.#read, {})) {
+    const [entries, cipher] = [new Map<string, StoredNode>(), await this.blockGet.cipher?.()]
+    for await (const { name: stored, cid, size } of directoryLinks(node, this.#read, {})) {
+      const name = cipher?.decrypt(stored) ?? stored
       if (entries.has(name) || !isEntryName(name)) {
         throw new InvalidFolderError(`the folder ${this.cid} has an invalid or repeated entry name`)
       }
@@ -143,8 +154,14 @@ export async function modeIn (node: TreeNode | undefined): Promise<number | unde
 }
 
 /** Returns the top folder or the file of a version. `blockGet` must have its own abort signal. */
-export const contentOf = ({ content, size }: Pick<VersionRecord, 'content' | 'size'>, blockGet: BlockGet): StoredNode =>
-  new StoredNode({ cid: CID.parse(content), size }, blockGet)
+export function contentOf (
+  { content, size, name = '', nameKey }: Pick<VersionRecord, 'content' | 'size'> & Partial<VersionRecord>,
+  blockGet: VersionBlocks
+): StoredNode {
+  const locked = async () => await Promise.reject(namesHidden(name, 'This needs their key'))
+  const isLocked = nameKey !== undefined && blockGet.cipher === undefined
+  return new StoredNode({ cid: CID.parse(content), size }, isLocked ? withCipher(blockGet, locked) : blockGet)
+}
 
 /** Compares two streams of the same length, and stops at the first difference. */
 async function haveSameChunks (one: AsyncGenerator<Uint8Array>, other: AsyncGenerator<Uint8Array>): Promise<boolean> {

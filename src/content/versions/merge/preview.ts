@@ -3,7 +3,7 @@ import { errorText } from '../../../base/component.ts'
 import { CodedError } from '../../../base/error-codes.ts'
 import { headsOf } from '../history.ts'
 import type { NameState, NameVersion } from '../names.ts'
-import { recipientsHashesOf } from '../recipients.ts'
+import { keysOf } from '../recipients.ts'
 import { versionId } from '../version-ids.ts'
 import { mergedHeads } from './heads.ts'
 import type { Entries, TreeNode } from './nodes.ts'
@@ -35,10 +35,15 @@ export async function previewMerge (
   const shared = heads.find((head) => head.shared)
   if (shared !== undefined) throw refusal(shared, 'is shared')
   // Files of such a head would be plaintext, or unreadable, in the merged version. Leaving them out would lose them.
-  const [hash] = recipientsHashesOf(heads)
-  const foreign = heads.find(({ recipientsHash }) => recipientsHash !== hash)
+  const keys = heads.map(keysOf).find((each) => each !== undefined)
+  const foreign = heads.find((head) => keysOf(head) !== keys)
   if (foreign !== undefined) {
-    throw refusal(foreign, foreign.recipientsHash === undefined ? 'is not encrypted' : 'has other recipients')
+    throw refusal(
+      foreign,
+      foreign.recipientsHash === undefined
+        ? 'is not encrypted'
+        : 'has other recipients, or another key for its file names'
+    )
   }
   const roots = new Map(state.versions.map((version) => [version.cid, openVersion(version)]))
   const open = async (version: NameVersion): Promise<Entries> => {
