@@ -8,11 +8,12 @@ import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JsonClient } from '../../src/api/client/json-client.ts'
 import { CodedError } from '../../src/base/error-codes.ts'
-import type { Decryption } from '../../src/content/encryption/cipher.ts'
+import type { Decryption, Encryption } from '../../src/content/encryption/cipher.ts'
 import { type NameCipher, type NameKey, namesHidden } from '../../src/content/encryption/hidden-names.ts'
 import type { NameVersion } from '../../src/content/versions/names.ts'
 import { writeAtomic } from '../system/files.ts'
 import { quoted } from '../system/shell.ts'
+import { UsageError } from '../system/usage-error.ts'
 import type { ClientContext } from './context.ts'
 import { createStateFolder, stateFolder } from './state-folder.ts'
 
@@ -63,6 +64,21 @@ export function useNameCipher (context: KeyContext, cipher: NameCipher): void {
   keyringOf(context).ciphers.set(cipher.key.id, cipher)
 }
 
+/** Creates a key. `saveNameCipher` must keep it before anything is stored with it. */
+export async function newNameCipher (context: KeyContext, encryption: Encryption): Promise<NameCipher> {
+  const cipher = await (await ciphers()).createNameCipher(encryption).catch((cause: unknown) => {
+    throw cause instanceof RangeError ? new UsageError(cause.message, { cause }) : cause
+  })
+  useNameCipher(context, cipher)
+  return cipher
+}
+
+/** Keeps a key for reading. */
+export async function saveNameCipher (context: KeyContext, cipher: NameCipher): Promise<void> {
+  useNameCipher(context, cipher)
+  await write(context, secretFile(cipher.key.id), cipher.secret)
+}
+
 /** Returns the ID of the key with which this user writes to a name. */
 export const acceptedKeyOf = async (context: KeyContext, name: string): Promise<string | undefined> =>
   await read(context, acceptedFile(name))
@@ -78,8 +94,7 @@ export async function acceptNameCipher (
     if (folder !== undefined) await rm(join(folder, acceptedFile(name)), { force: true })
     return
   }
-  useNameCipher(context, cipher)
-  await write(context, secretFile(cipher.key.id), cipher.secret)
+  await saveNameCipher(context, cipher)
   await write(context, acceptedFile(name), cipher.key.id)
 }
 
@@ -96,7 +111,7 @@ export async function findNameCipher (
     ?? (await ciphers()).nameCipherOf(await read(context, secretFile(nameKey.id)) ?? '', nameKey)
   if (cipher === undefined && decryption !== undefined) {
     cipher = await (await ciphers()).openNameCipher(nameKey, decryption)
-    await write(context, secretFile(nameKey.id), cipher.secret)
+    await saveNameCipher(context, cipher)
   }
   if (cipher !== undefined) useNameCipher(context, cipher)
   return cipher

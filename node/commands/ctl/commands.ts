@@ -80,6 +80,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./name/change.ts')).rollback
         ),
         set: lazy('Change the settings of a name', async () => (await import('./name/change.ts')).set),
+        unlock: lazy(
+          'Use the hidden file names of a name on this computer',
+          async () => (await import('./name/unlock.ts')).unlock
+        ),
         unshare: lazy(
           'End the public access to a name',
           async () => (await import('./commands/share/unshare.ts')).nameUnshare

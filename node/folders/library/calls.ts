@@ -60,6 +60,7 @@ export function folderOptionsOf (options: SendFolderOptions, state: NameState | 
     excludeBase,
     unexclude: listOf(unexclude),
     encryptTo: listOf(encryptTo),
+    hideNames: options.hideNames,
     allowPlaintext,
     preserveMode,
     preserveMtime,

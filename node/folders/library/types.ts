@@ -113,6 +113,11 @@ export interface SendFolderOptions extends FolderCallOptions {
   readonly excludeBase?: string | undefined
   readonly unexclude?: readonly string[] | undefined
   readonly encryptTo?: readonly string[] | undefined
+  /**
+   * Whether an encrypted name hides its file names. `publishFolder` converts an existing name that differs.
+   * @default as the name or the folder has it, and otherwise false
+   */
+  readonly hideNames?: boolean | undefined
   readonly allowPlaintext?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined

@@ -124,6 +124,7 @@ function withSettingsOf (record: FolderRecord, other: FolderRecord | undefined):
     ...record,
     merges: other.merges === true || record.merges,
     recipients: record.recipients?.length ? record.recipients : other.recipients ?? record.recipients,
+    nameKey: record.nameKey ?? other.nameKey,
     exclusions,
     unexcluded: unexcluded.filter((text) => !exclusions.some(({ given }) => given === text)),
     plaintext: [...new Set([...record.plaintext, ...other.plaintext])],

@@ -1,6 +1,7 @@
 /** Decides whether a publish encrypts, and to which recipients. They come only from the user, never from the cluster. */
 import { CodedError } from '../../../src/base/error-codes.ts'
 import { type Encryption, hashRecipients } from '../../../src/content/encryption/cipher.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
 import { hasMixedKeys, isEncrypted } from '../../../src/content/versions/recipients.ts'
 import type { FolderRecord } from '../../../src/features/folders/record.ts'
@@ -10,6 +11,8 @@ import { isSite } from './site-checks.ts'
 export interface EncryptionOptions {
   readonly encryptTo: readonly string[]
   readonly changeRecipients: boolean
+  /** Undefined leaves an existing name as it is, and gives a new one the default. */
+  readonly hideNames: boolean | undefined
   readonly share: boolean
   readonly merge: boolean | undefined
 }
@@ -19,6 +22,10 @@ export interface FolderEncryption extends Encryption {
   readonly isChange: boolean
   /** The hash of the recipients that the folder has remembered so far, if all of them stay. */
   readonly keptHash: string | undefined
+  /** Set if the file names are hidden. */
+  readonly nameCipher?: NameCipher | undefined
+  /** True if that key may replace another one, although the recipients stay. */
+  readonly replacesNameKey?: boolean | undefined
 }
 
 const refusal = (errorCode: 'name_encrypted' | 'recipients_differ', message: string): Error =>
@@ -44,10 +51,10 @@ export const encryptedElsewhere = (name: string, share: boolean): Error => share
 /** Throws unless the publish may write to the name with these recipients. Returns true if it changes those of the name. */
 function checkRecipients (
   { encryptTo, changeRecipients }: EncryptionOptions,
-  { name, current, conflicts }: NameState,
+  state: NameState,
   { recipientsHash }: Encryption
 ): boolean {
-  const hasOthers = conflicts.some((head) => (head.recipientsHash ?? recipientsHash) !== recipientsHash)
+  const [{ name, current }, hasOthers] = [state, hasMixedKeys(state)]
   if (current.recipientsHash === recipientsHash && !(hasOthers && changeRecipients)) return false
   if (changeRecipients) return true
   // Someone else has changed the remembered keys, and --change-recipients would undo that.
@@ -72,7 +79,10 @@ export async function resolveEncryption (
 ): Promise<FolderEncryption | undefined> {
   const { encryptTo, changeRecipients, share, merge } = options
   if (changeRecipients && encryptTo.length === 0) throw new UsageError('--change-recipients needs --encrypt-to')
-  if (encryptTo.length === 0 && remembered === undefined && !isEncrypted(state)) return undefined
+  if (encryptTo.length === 0 && remembered === undefined && !isEncrypted(state)) {
+    if (options.hideNames === true) throw new UsageError('--hide-names needs an encrypted name. Add --encrypt-to')
+    return undefined
+  }
   if (share || isSite(name)) throw sharingRefusal()
   const recipients = encryptTo.length > 0 ? encryptTo : remembered ?? []
   if (recipients.length === 0 && !isEncrypted(state)) throw missingKeys(name)
@@ -94,7 +104,7 @@ export async function resolveEncryption (
       'recipients_differ',
       `${
         JSON.stringify(name)
-      } has a conflict with other keys, because a machine published before it had received a change of keys. Nothing was published. Whoever changed the keys must repeat that command, with --change-recipients, which keeps the other machine's files in a pin`
+      } has a conflict with other keys, because a machine published before it had received the name, or a change of its keys. Nothing was published. Whoever changed the keys must repeat that command, with --change-recipients, which keeps the other machine's files in a pin`
     )
   }
   const encryption = await (await import('../disk/encryption.ts')).encryptionTo(recipients)

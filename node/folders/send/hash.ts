@@ -1,10 +1,12 @@
 /** Hashes local content as the server would. */
 import type { CID } from 'multiformats/cid'
 import { yieldEvery } from '../../../src/base/async/turns.ts'
+import type { AddEntry } from '../../../src/content/adder/adder.ts'
 import type { Linked, PutBlock } from '../../../src/content/adder/directory.ts'
 import { FolderEdit } from '../../../src/content/adder/folder-edit.ts'
+import { hiddenPath, type NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
-import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
+import { StoredNode, withCipher } from '../../../src/content/versions/merge/nodes.ts'
 import type { HashedTree } from '../../../src/features/folders/local-tree.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../src/features/publishing/import-content.ts'
 import type { ClientContext } from '../../client/context.ts'
@@ -21,6 +23,7 @@ export interface HashSource extends EncryptedSource, Pick<OpenSource, 'stamps'> 
   /** The file count and the size of the whole content, including any files that need not be read or uploaded. */
   readonly totals: Totals
   readonly attributes: Attributes
+  readonly nameCipher: NameCipher | undefined
 }
 
 /**
@@ -28,7 +31,7 @@ export interface HashSource extends EncryptedSource, Pick<OpenSource, 'stamps'> 
  * CID is computed from a plaintext, so that none can reach a server.
  */
 export async function hashContent (context: ClientContext, source: HashSource): Promise<HashedContent> {
-  const [{ err, signal, progress }, { content, totals, attributes, cache }] = [context, source]
+  const [{ err, signal, progress }, { content, totals, attributes, cache, nameCipher }] = [context, source]
   const bar = progress?.(totals.bytes, 'reading')
   if (bar !== undefined) err('Reading the files to find the changes.\n')
   const pause = yieldEvery(256)
@@ -65,6 +68,13 @@ export async function hashContent (context: ClientContext, source: HashSource): 
     cache.set('', root)
     return root
   }
+  // With the stored form of its names, an unchanged folder gets the stored CID, and need not be read.
+  const hide = (path: string): string => nameCipher ? hiddenPath(nameCipher, path) : path
+  async function* withStoredTargets (all: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
+    for await (const entry of all) {
+      yield nameCipher && entry.kind === 'symlink' ? { ...entry, target: nameCipher.encrypt(entry.target) } : entry
+    }
+  }
   const edit = new FolderEdit()
   const entries = new Map<string, CID | undefined>()
   const hashFolder = async (): Promise<Linked> =>
@@ -72,22 +82,22 @@ export async function hashContent (context: ClientContext, source: HashSource): 
       {
         addFolder: async (path, data) => {
           entries.set(path, undefined)
-          await edit.addFolder(path, data)
+          await edit.addFolder(hide(path), data)
         },
         addFile: async (path, file) => {
           if (!content.isHeld(path)) cache.set(path, file)
           entries.set(path, file.cid)
-          await edit.addFile(path, file)
+          await edit.addFile(hide(path), file)
         },
         finish: async (...args) => {
           for (const [path, file] of unchanged) {
             entries.set(path, file.cid)
-            await edit.addFile(path, file)
+            await edit.addFile(hide(path), file)
           }
           return await edit.finish(...args)
         }
       },
-      streamedEntries(content.entries({ isUpload: false, skips })),
+      withStoredTargets(streamedEntries(content.entries({ isUpload: false, skips }))),
       put,
       attributes,
       putFolder
@@ -98,7 +108,10 @@ export async function hashContent (context: ClientContext, source: HashSource): 
     const blockGet: BlockGet = async (each) => folderBlocks.get(each.toString()) ?? new Uint8Array()
     entries.set('', content.kind === 'file' ? cid : undefined)
     return {
-      root: new StoredNode({ cid, size }, blockGet),
+      root: new StoredNode(
+        { cid, size },
+        withCipher(blockGet, nameCipher && (async () => await Promise.resolve(nameCipher)))
+      ),
       entries,
       folderBlocks,
       ciphertexts: encrypted?.withOldAttributes

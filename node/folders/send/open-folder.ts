@@ -7,6 +7,7 @@ import type { Decision, DetailedPlan, PlanOptions } from '../../../src/features/
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended, jobOptions } from '../../client/job-run.ts'
 import { localAuthor } from '../../client/merge-heads.ts'
+import { useIdentities } from '../../client/name-keys.ts'
 import { note } from '../../client/notes.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
@@ -22,6 +23,7 @@ import { RecordStore } from '../record/store.ts'
 import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
 import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './folder-encryption.ts'
+import { withNameCipher } from './folder-names.ts'
 import { listSource } from './list-source.ts'
 import { type DiskTree, diskTree } from './local-tree.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
@@ -146,9 +148,18 @@ export async function openFolder (
   if (merges === true && !isReadable) throw new UsageError(`--merge ${needsRead}`)
 
   const keys = sync && await syncKeysOf({ ...options, ...sync }, stored, state)
-  const encryption = await resolveEncryption({ ...options, ...keys }, stored, {
+  useIdentities(context, keys?.decryption)
+  const recipients = await resolveEncryption({ ...options, ...keys }, stored, {
     state,
     isDamaged: stored.isIncomplete === true
+  })
+  const encryption = recipients && await withNameCipher(context, recipients, {
+    ...options,
+    ...before,
+    record: stored,
+    origin,
+    merges: merges === true,
+    isSync: sync !== undefined
   })
   const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
   const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
@@ -212,7 +223,9 @@ export async function openFolder (
     refuseShrink: !confirmed.has('shrink') && sync === undefined,
     recipientsHash: encryption?.recipientsHash,
     // A token that cannot read the name leaves it to the server whether the recipients change.
-    changeRecipients: options.changeRecipients && (state === undefined || isChange)
+    changeRecipients: state === undefined ? options.changeRecipients : isChange && encryption?.replacesNameKey !== true,
+    nameKey: encryption?.nameCipher?.key,
+    replacesNameKey: encryption?.replacesNameKey
   }
   return {
     ...before,
@@ -233,6 +246,7 @@ export async function openFolder (
       cache,
       record,
       attributes: request,
+      nameCipher: encryption?.nameCipher,
       reusable: isFull && !isMerge ? undefined : current,
       excluded,
       isSync: sync !== undefined,

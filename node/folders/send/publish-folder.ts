@@ -1,10 +1,12 @@
 /** Publishes a local file or folder: plans the change, has its decisions made, and applies it. */
 import { errorText } from '../../../src/base/component.ts'
+import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { shortList } from '../../../src/base/format-list.ts'
 import { commitChange } from '../../../src/content/versions/commit.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
 import { nodeAt, StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
+import { keysOf } from '../../../src/content/versions/recipients.ts'
 import { planFolder } from '../../../src/features/folders/plan.ts'
 import type { FolderRecord } from '../../../src/features/folders/record.ts'
 import { UnreadableHeadsError } from '../../../src/features/folders/rescue.ts'
@@ -14,6 +16,7 @@ import { checkLimits, settingsFor, validateOptions } from '../../../src/features
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended } from '../../client/job-run.ts'
 import { explainRefusal, withoutConflicts } from '../../client/merge-heads.ts'
+import { acceptNameCipher, saveNameCipher } from '../../client/name-keys.ts'
 import { note } from '../../client/notes.ts'
 import { findName, type SendOptions } from '../../client/send-version.ts'
 import { rootOf } from '../../client/versions.ts'
@@ -21,6 +24,7 @@ import { UsageError } from '../../system/usage-error.ts'
 import type { RecordStore } from '../record/store.ts'
 import { rereadDays } from './file-cache.ts'
 import { requireHoldable } from './files-in-use.ts'
+import type { FolderEncryption } from './folder-encryption.ts'
 import { type Decide, type OpenFolder, subjectOf } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
@@ -54,7 +58,7 @@ export async function planPublish (
   const plan = await planFolder({ local, record, origin, state, open, options, signal: context.signal })
     .catch((error: unknown) => {
       if (!(error instanceof UnreadableHeadsError)) return explainRefusal(context, name)(error)
-      throw error.cause instanceof UsageError
+      throw error.cause instanceof UsageError || errorCodeOf(error.cause) === 'names_hidden'
         ? error.cause
         : rescueRefusal(context, name, 'they cannot be read', error.cause)
     })
@@ -89,6 +93,12 @@ function tightened ({ record: old }: RecordStore, record: FolderRecord): FolderR
   }
 }
 
+/** Makes this computer write to the name with the key of a publish. Returns the field for the folder's record. */
+async function acceptNameKey (context: ClientContext, name: string, { nameCipher }: FolderEncryption) {
+  await acceptNameCipher(context, name, nameCipher)
+  return { nameKey: nameCipher && { ...nameCipher.key, secret: nameCipher.secret } }
+}
+
 /**
  * Saves the options before anything is sent, so that a failed upload does not let the next run expose files. Raises an
  * alert if a job starts to leave out an encrypted folder. Returns the record with those options.
@@ -112,10 +122,12 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
       `The disk of ${timeless} does not record when a file was changed, as exFAT and FAT do not. An edit that keeps the size and the date is therefore found only within ${rereadDays} days, in which each file is read again.`
     )
   }
+  if (encryption?.nameCipher !== undefined) await saveNameCipher(context, encryption.nameCipher)
   const saved = {
     ...record,
     ...timeless !== undefined && { knowsOfRereads: true },
     ...takesKeys && encryption && { recipients: encryption.recipients },
+    ...takesKeys && state && encryption && await acceptNameKey(context, name, encryption),
     ...job && { reported: leftOut }
   }
   // An empty base would make the next publish take every file of the name for someone else's.
@@ -127,7 +139,10 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
 /** Records a new version. Without `plan.edit`, all files were uploaded. */
 async function recordStored (context: ClientContext, folder: OpenFolder, plan: PlannedPublish, version: NameVersion) {
   const { isReadable, store, local, cache, encryption, content, content: { log } } = folder
-  const next = { ...plan.next, ...encryption && { recipients: encryption.recipients } }
+  const next = {
+    ...plan.next,
+    ...encryption && { recipients: encryption.recipients, ...await acceptNameKey(context, folder.name, encryption) }
+  }
   if (!isReadable) return await saveRecord(context, store, next, { isConfirmed: true })
   const root = rootOf(context, version, plan.state && (await local.hash()).folderBlocks)
   // The files can differ from those of the plan.
@@ -160,11 +175,14 @@ async function apply (
   plan: PlannedPublish,
   events: PublishEvents
 ): Promise<UploadResult> {
-  const [{ isReadable, options, store, record, local, content }, { state, rescue, edit }] = [folder, plan]
+  const [
+    { isReadable, options, store, record, local, content, encryption: { nameCipher } = {} },
+    { state, rescue, edit }
+  ] = [folder, plan]
   if (state !== undefined && rescue !== undefined) {
     // A publish that the server will refuse must not leave a pin behind.
     await requireAcceptable(folder, plan)
-    await storeRescue(context, state, rescue)
+    await storeRescue(context, state, rescue, nameCipher)
     events.onRescued?.(rescue)
   }
   const request = crypto.randomUUID()
@@ -174,6 +192,7 @@ async function apply (
   }
   const optionsFor = (applied: PlannedPublish): SendOptions => ({
     ...options,
+    nameCipher,
     request,
     merges: plan.next.merges,
     // A change that arrives during the upload must be merged or rescued too.
@@ -217,7 +236,7 @@ export async function sendFolder (
   const { name, record, planOptions: { changesRecipients, sync } } = folder
   return await commitChange(folder.isReadable ? folder.state : undefined, async (found) => {
     // A sync that sends nothing gets no refusal from the server.
-    if (sync && found && found.current.recipientsHash !== folder.options.recipientsHash) {
+    if (sync && found && keysOf(found.current) !== keysOf(folder.options)) {
       throw new UsageError('the encryption of the name was changed in the meantime, so nothing was synced. Try again')
     }
     const merges = found !== undefined && record.merges === true && !changesRecipients

@@ -5,19 +5,23 @@ import { nameCalls } from '../../../src/api/client/names.ts'
 import { waitForStatus } from '../../../src/api/client/wait.ts'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
+import type { AddEntry } from '../../../src/content/adder/adder.ts'
 import { encodeAttributes } from '../../../src/content/adder/attributes.ts'
-import { cidMaker } from '../../../src/content/adder/cid-maker.ts'
 import { FolderEdit } from '../../../src/content/adder/folder-edit.ts'
+import { hiddenPath, type NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { carBytes } from '../../../src/content/ipfs/dag/car-writer.ts'
-import { settingsOf } from '../../../src/content/versions/history.ts'
+import { markInMetadata, markMetadata } from '../../../src/content/versions/encryption-mark.ts'
+import { headsOf, settingsOf } from '../../../src/content/versions/history.ts'
 import { utcDate } from '../../../src/content/versions/merge/copy-name.ts'
-import { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
+import { StoredNode, withCipher } from '../../../src/content/versions/merge/nodes.ts'
 import { nameNotFound, type NameState, type NameVersion } from '../../../src/content/versions/names.ts'
+import { recipientsHashesOf } from '../../../src/content/versions/recipients.ts'
+import { importFolder } from '../../../src/features/publishing/import-content.ts'
 import type { Block } from '../../../src/model/blocks/connector.ts'
 import { pinFromJson } from '../../../src/model/pin/pin-json.ts'
-import { defaultPinOptions } from '../../../src/model/pin/pin.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isHeldInAccount } from '../../client/held.ts'
+import { requireNameCipher } from '../../client/name-keys.ts'
 import { findName, isShortUpload, sendVersion } from '../../client/send-version.ts'
 import { blocksBelow } from '../../client/stored-blocks.ts'
 import { usesUploadToken } from '../../client/upload-token.ts'
@@ -43,7 +47,7 @@ export interface RescuePlace {
 interface RescueStorage {
   readonly list: (namePrefix: string) => Promise<readonly RescuePlace[]>
   /** Stores the files, and resolves once a machine has all of them. */
-  readonly add: (name: string, files: Files) => Promise<void>
+  readonly add: (name: string, files: Files, cipher: NameCipher | undefined) => Promise<void>
 }
 
 function unlessShort (error: unknown): void {
@@ -58,7 +62,8 @@ async function addPin (
   { client, signal }: ClientContext,
   state: NameState,
   pinName: string,
-  files: Files
+  files: Files,
+  cipher: NameCipher | undefined
 ): Promise<CID> {
   const [folder, blocks] = [new FolderEdit(), [] as Block[]]
   // The date makes the CID differ from that of any other pin with the same files, whose owner might remove it.
@@ -67,15 +72,29 @@ async function addPin (
     '',
     encodeAttributes({ kind: 'directory', mode: topMode(state), mtimeNs }, { preserveMode: true, preserveMtime: true })
   )
-  for (const [path, { cid, size }] of files) await folder.addFile(path, { cid, size })
-  const { cid } = await folder.finish(
-    (block) => void blocks.push(block),
-    cidMaker({ pin: defaultPinOptions, cidVersion: 1 })
-  )
+  /** Adds the stored files, and yields the links whose targets must be encrypted with another key. */
+  async function* links (): AsyncGenerator<AddEntry> {
+    for (const [given, node] of files) {
+      const path = cipher ? hiddenPath(cipher, given) : given
+      const content = (await node.blockGet.cipher?.())?.key.id === cipher?.key.id ? undefined : await node.content()
+      if (content?.kind !== 'symlink') await folder.addFile(path, node)
+      else {
+        yield {
+          ...await node.attributes(),
+          ...content,
+          path,
+          target: cipher?.encrypt(content.target) ?? content.target
+        }
+      }
+    }
+  }
+  const { cid } = await importFolder(folder, links(), (block) => void blocks.push(block), { preserveMtime: true })
   const { replicationFactorMin, replicationFactorMax, allocations } = pinFromJson(
     await client.allocation(state.current.cid, { signal })
   )
-  const options = { name: pinName, metadata: rescueMetadata, replicationFactorMin, replicationFactorMax, signal }
+  const [recipientsHash] = recipientsHashesOf(headsOf(state))
+  const metadata = { ...rescueMetadata, ...recipientsHash && markMetadata({ recipientsHash, nameKey: cipher?.key }) }
+  const options = { name: pinName, metadata, replicationFactorMin, replicationFactorMax, signal }
   const car = { kind: 'file', path: pinName, content: carBytes([cid], blocks) } as const
   await toArray(client.add([car], { ...options, format: 'car', userAllocations: allocations })).catch(unlessShort)
   return cid
@@ -89,13 +108,15 @@ function inPins (context: ClientContext, state: NameState): RescueStorage {
   return {
     list: async (namePrefix) =>
       (await toArray(client.allocations({ namePrefix, filter: 'pin', signal }))).map((json) => {
-        const { name, cid, maxDepth, expireAt } = pinFromJson(json)
+        const { name, cid, maxDepth, expireAt, metadata } = pinFromJson(json)
         // A pin that expires, or that holds only its root block, does not keep the files.
         const keeps = maxDepth < 0 && expireAt === undefined
-        const root = keeps ? new StoredNode({ cid, size: 0 }, blocksBelow(context, cid)) : undefined
+        const { nameKey } = markInMetadata(metadata) ?? {}
+        const cipher = nameKey && (async () => await requireNameCipher(context, { name, nameKey }))
+        const root = keeps ? new StoredNode({ cid, size: 0 }, withCipher(blocksBelow(context, cid), cipher)) : undefined
         return { name, root, requireHeld: async () => await requireHeld(cid) }
       }),
-    add: async (name, files) => await requireHeld(await addPin(context, state, name, files))
+    add: async (name, files, cipher) => await requireHeld(await addPin(context, state, name, files, cipher))
   }
 }
 
@@ -116,7 +137,7 @@ function inNames (context: ClientContext, state: NameState): RescueStorage {
         root: rootOf(context, current),
         requireHeld: async () => await requireHeld(current)
       })),
-    add: async (name, files) => {
+    add: async (name, files, nameCipher) => {
       const result = await sendVersion(
         context,
         name,
@@ -126,6 +147,7 @@ function inNames (context: ClientContext, state: NameState): RescueStorage {
           size: [...files.values()].reduce((sum, { size }) => sum + size, 0),
           // The files are copied as they are stored. The server refuses a plaintext file in an encrypted name.
           recipientsHash: state.current.recipientsHash,
+          nameCipher,
           preserveMode: true,
           preserveMtime: true
         }

@@ -4,9 +4,11 @@
  */
 import { errorText } from '../../../src/base/component.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { utcDate } from '../../../src/content/versions/merge/copy-name.ts'
 import { haveSameStoredBytes, isIdentical, nodeAt } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameState } from '../../../src/content/versions/names.ts'
+import { isEncrypted } from '../../../src/content/versions/recipients.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
@@ -70,10 +72,21 @@ export async function placeRescue (context: ClientContext, state: NameState, wan
   return { files, earlier, pinName }
 }
 
-/** Stores the files, and waits until a machine has all of them. */
-export async function storeRescue (context: ClientContext, state: NameState, rescue: Rescue): Promise<void> {
+/** Stores the files, and waits until a machine has all of them. `cipher` is that of the publish. */
+export async function storeRescue (
+  context: ClientContext,
+  state: NameState,
+  rescue: Rescue,
+  cipher: NameCipher | undefined
+): Promise<void> {
   try {
-    if (rescue.files.size > 0) await (await rescueStorage(context, state)).add(rescue.pinName, rescue.files)
+    if (rescue.files.size > 0) {
+      await (await rescueStorage(context, state)).add(
+        rescue.pinName,
+        rescue.files,
+        isEncrypted(state) ? cipher : undefined
+      )
+    }
     for (const place of rescue.earlier.keys()) await place.requireHeld()
   } catch (cause) {
     context.signal.throwIfAborted()

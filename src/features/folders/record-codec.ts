@@ -36,6 +36,7 @@ const header = json.struct({
   name: json.text,
   merges: json.optional(json.boolean),
   recipients: json.optional(json.listOf(word)),
+  nameKey: json.optional(json.struct({ id: word, sealed: json.text, secret: word })),
   exclusions: json.listOf(
     json.struct({ given: json.text, working: json.optional(json.text), lines: texts, patterns: texts })
   ),

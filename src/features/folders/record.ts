@@ -1,4 +1,5 @@
 /** The record of a local folder: everything that it remembers about one name in one cluster. */
+import type { NameKey } from '../../content/encryption/hidden-names.ts'
 import { descendsFrom, type VersionMark } from '../../content/versions/ancestry.ts'
 import type { AttributeSettings, NameState } from '../../content/versions/names.ts'
 
@@ -89,6 +90,8 @@ export interface FolderSettings {
   readonly merges?: boolean | undefined
   /** Present if the folder must not be published as plaintext. Lists the age public keys, or none if they are unknown. */
   readonly recipients?: readonly string[] | undefined
+  /** The key with which the folder hides its file names. */
+  readonly nameKey?: NameKey & { readonly secret: string } | undefined
   readonly exclusions: readonly Exclusion[]
   /** The exclusions that the user has removed. The arguments of a job do not bring them back. */
   readonly unexcluded: readonly string[]

@@ -76,6 +76,8 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     allowShrink: 'first',
     confirm: 'first',
     changeRecipients: 'first',
+    hideNames: 'first',
+    visibleNames: 'first',
     full: 'first',
     // A job that waited for an offline machine would delay all others. Missing copies have their own alert.
     wait: 'first',
@@ -107,6 +109,7 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
       'allowShrink',
       'confirm',
       'emptyTrash',
+      'visibleNames',
       'wait',
       'waitTimeout'
     ),

@@ -5,6 +5,7 @@ import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { previewMerge } from '../../../../src/content/versions/merge/preview.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { explainRefusal, localAuthor } from '../../../client/merge-heads.ts'
+import { acceptNameCipher, newNameCipher, saveNameCipher, useIdentities } from '../../../client/name-keys.ts'
 import { note } from '../../../client/notes.ts'
 import { StoredPaths } from '../../../client/stored-paths.ts'
 import { allowedHidden, publishOptionsOf } from '../../../client/version-options.ts'
@@ -32,12 +33,14 @@ import { previewPlacements, printPlacements, replacedPaths } from './put-report.
 
 const cipherFlags = {
   encryptTo: repeated('age1…', 'encrypt each file to this age public key; give all keys of the name'),
+  hideNames: toggle('with --encrypt-to, create a name that also hides its file names'),
   identity: { ...decryptFlags.identity, help: 'with --encrypt-to, a key file with which to recognize stored files' }
 } as const
 
 async function cipherOf (flags: Values<typeof cipherFlags> & { readonly share: boolean }): Promise<PutCipher> {
   if (flags.encryptTo.length === 0) {
     if (flags.identity.length > 0) throw new UsageError('--identity needs --encrypt-to')
+    if (flags.hideNames) throw new UsageError('--hide-names needs --encrypt-to')
     return {}
   }
   if (flags.share) throw new UsageError('an encrypted name cannot be shared. Give either --encrypt-to or --share')
@@ -159,8 +162,12 @@ function editOf (
 async function run (context: Context): Promise<void> {
   const { args, args: [text = ''], flags, cipher } = context
   const { paths, target } = splitArguments(args)
+  useIdentities(context, cipher.decryption)
   const state = await findGivenName(context, text)
   requireRecipients(context, cipher, state)
+  const nameCipher = state === undefined && flags.hideNames && cipher.encryption
+    ? await newNameCipher(context, cipher.encryption)
+    : undefined
   const attributes = await resolveAttributes(context, flags, state)
   const { walk, sources, scopes } = await openSources(context, paths, state, attributes.flags)
   const modes = sources.map(({ content }) => [content, content.useAttributes(attributes)] as const)
@@ -190,7 +197,11 @@ async function run (context: Context): Promise<void> {
   const asks = hasTerminal() && !flags.yes && !isOneFile
   /** The files that the command may replace. One that someone else stores in the meantime is not among them. */
   let approved: Set<string> | undefined
+  if (nameCipher !== undefined) await saveNameCipher(context, nameCipher)
   const { edit, version } = await editName(context, name, state, async (before) => {
+    if (flags.hideNames && before !== undefined && before.current.nameKey === undefined) {
+      throw new UsageError(`${JSON.stringify(name)} has visible file names. To convert it, use "publish --hide-names"`)
+    }
     let { placements } = await plan(context, sources, target, before, keepBoth)
     const keys = placements.flatMap((each) => each.effect === 'replaced' ? `${each.before}/${each.path}` : [])
     approved ??= new Set(asks ? [] : keys)
@@ -209,11 +220,19 @@ async function run (context: Context): Promise<void> {
     }
     const prepared = editOf(context, name, placements, before)
     const check = async (published: NameVersion): Promise<void> => {
-      if (before === undefined) note(context, `Created the name ${name}${suggestion}`)
+      if (before === undefined) {
+        await acceptNameCipher(context, name, nameCipher)
+        note(context, `Created the name ${name}${suggestion}`)
+      }
       printNotes(context, attributeWarnings(attributes, published))
       await prepared.check?.(published)
     }
-    return { ...prepared, options: { ...prepared.options, ...attributes.options }, check, placements }
+    return {
+      ...prepared,
+      options: { ...prepared.options, ...attributes.options, ...!before && { nameCipher } },
+      check,
+      placements
+    }
   })
   if (flags.wait) await requireInCurrent(context, version, edit.placements, cipher)
   walk.requireUnmodified('the version', 'Run the command again')
@@ -231,7 +250,7 @@ A file replaces the file at its path, unless you give --keep-both. A folder is m
 
 A file whose bytes are already there keeps its CID, unless you give --preserve-mode or --preserve-mtime. Dotfiles and the folders of pinswarm are treated as by \`publish\`.
 
-Encryption does not hide file names or sizes, and does not prove who wrote a file. An encrypted name needs --encrypt-to with all of its public keys. The option can create an encrypted name, but only \`publish\` encrypts an existing one. Without --identity, every stored file counts as different.
+Encryption does not hide sizes, and does not prove who wrote a file. A name that this command creates hides its file names only with --hide-names. An encrypted name needs --encrypt-to with all of its public keys. The option can create an encrypted name, but only \`publish\` encrypts an existing one. Without --identity, every stored file counts as different.
 
 With --wait, the exit code is 0 only if the files are in the current version at the end.`,
   examples: [

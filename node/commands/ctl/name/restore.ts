@@ -3,6 +3,7 @@ import { formatDate } from '../../../../src/base/encoding/local-time.ts'
 import { changesBetween } from '../../../../src/content/versions/changes.ts'
 import { haveSameStoredBytes, modeIn, nodeAt, type TreeNode } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { keysOf } from '../../../../src/content/versions/recipients.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { note } from '../../../client/notes.ts'
 import { StoredPaths } from '../../../client/stored-paths.ts'
@@ -46,7 +47,7 @@ async function lastLost (
 ): Promise<Found | undefined> {
   for (const version of versions) {
     // The ciphertexts for other keys always differ.
-    const old = version.recipientsHash === now.version.recipientsHash
+    const old = keysOf(version) === keysOf(now.version)
       ? await find(context, version, now.path)
       : undefined
     if (await lacks(now.node, old?.node)) return old

@@ -1,6 +1,15 @@
 /** The flags of the commands that create a version. */
 import { copiesFlag } from '../../copies.ts'
-import { type CommandContext, ifGiven, integer, optional, repeated, toggle, type Values } from '../command.ts'
+import {
+  type CommandContext,
+  ifGiven,
+  integer,
+  optional,
+  repeated,
+  toggle,
+  UsageError,
+  type Values
+} from '../command.ts'
 import { duration } from '../flags/duration.ts'
 import { walkFlags } from '../flags/walk.ts'
 import { timingFlags } from '../jobs/timing.ts'
@@ -49,9 +58,11 @@ export const publishFlags = {
   quiet: toggle('print only the CID of the content, and warnings', 'q'),
   encryptTo: repeated(
     'age1…',
-    'encrypt each file to this age public key; can be repeated, and stays on. Names and sizes stay visible'
+    'encrypt each file to this age public key; can be repeated, and stays on. Sizes and dates stay visible'
   ),
   changeRecipients: toggle('turn encryption on for an existing name, or change its keys; uploads every file again'),
+  visibleNames: toggle('with encryption, leave the file names readable; converts a name that hides them'),
+  hideNames: toggle('convert an encrypted name so that it hides its file names; uploads every file again'),
   ...sourceFlags,
   excludeBase: optional('folder', 'read the paths in patterns relative to this folder, instead of the working folder'),
   unexclude: repeated('pattern|file', 'forget this --exclude or --ignore-file; can be repeated'),
@@ -62,4 +73,13 @@ export const publishFlags = {
   full: toggle('read and upload every file, even if it seems unchanged, and compute all CIDs anew'),
   maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
 } as const
+
+/** Returns the option `hideNames` of the library. */
+export function hideNamesOf (
+  { hideNames = false, visibleNames }: { readonly hideNames?: boolean, readonly visibleNames: boolean }
+) {
+  if (hideNames && visibleNames) throw new UsageError('give either --hide-names or --visible-names')
+  return hideNames === visibleNames ? undefined : hideNames
+}
+
 export type PublishContext = CommandContext<typeof publishFlags> & { readonly isQuiet: boolean }

@@ -102,17 +102,23 @@ export function warnOfOldVersions (
   context: CtlContext,
   name: string,
   before: NameState | undefined,
-  keptHash: string | undefined
+  encryption: OpenFolder['encryption']
 ): void {
   const { program } = context
-  if (keptHash !== undefined && before?.versions.every(({ recipientsHash }) => recipientsHash === keptHash) === true) {
-    return note(context, `The added keys cannot read the earlier versions of ${name}.`)
+  const { keptHash, recipientsHash: newHash, nameCipher } = encryption ?? {}
+  const keepsKeys = keptHash !== undefined
+    && before?.versions.every((each) => each.recipientsHash === keptHash) === true
+  const hadVisible = nameCipher !== undefined && before?.versions.some(({ nameKey }) => nameKey === undefined) === true
+  if (keepsKeys && !hadVisible) {
+    return note(context, ...newHash === keptHash ? [] : [`The added keys cannot read the earlier versions of ${name}.`])
   }
   const hasPlaintext = before?.versions.some(({ recipientsHash }) => recipientsHash === undefined)
   const exposure = hasPlaintext === undefined
     ? 'keep their plaintext or their old keys'
     : hasPlaintext
     ? 'keep their plaintext, which every member can read'
+    : keepsKeys
+    ? 'keep their visible file names'
     : 'can still be read with their old keys'
   note(
     context,

@@ -20,7 +20,7 @@ import { printNotes } from '../commands/share/targets.ts'
 import { exclusionsOfJob } from '../lookup/name-job.ts'
 import { checkReadable, storedChanges } from './before.ts'
 import { decisionOptions, explainDecisions, undecided } from './decisions.ts'
-import { type PublishContext } from './flags.ts'
+import { hideNamesOf, type PublishContext } from './flags.ts'
 import { reportingStored } from './job-guards.ts'
 import { orShortVersion, type Outcome, reportVersion } from './outcome.ts'
 import { printChanges, printEffects, printPaths } from './print-changes.ts'
@@ -142,6 +142,7 @@ export async function publishLocal (context: PublishContext, name: string, path:
   const seen: { folder?: OpenFolder, applied?: PlannedPublish, result?: Result } = {}
   const publishing = publishFolder(client, path, {
     ...flags,
+    hideNames: hideNamesOf(flags),
     ...decisionOptions(context, source),
     name,
     context,
@@ -154,7 +155,7 @@ export async function publishLocal (context: PublishContext, name: string, path:
         const { options, state, isReadable, encryption } = seen.folder ?? {}
         printMerge(context, seen.applied = plan, false)
         if (options?.changeRecipients === true && (state !== undefined || isReadable === false)) {
-          warnOfOldVersions(context, name, state, encryption?.keptHash)
+          warnOfOldVersions(context, name, state, encryption)
         }
       },
       onSent: (result) => seen.result = result

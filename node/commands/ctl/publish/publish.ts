@@ -41,7 +41,7 @@ function nameOf ({ flags: { name, site } }: PublishContext): string {
 
 /** Throws if a CID or a path in the cluster is published with encryption, or to an encrypted name. */
 function refuseStoredSource ({ flags, program }: PublishContext, state?: NameState): void {
-  if (flags.encryptTo.length > 0 || flags.changeRecipients) {
+  if (flags.encryptTo.length > 0 || flags.changeRecipients || flags.hideNames || flags.visibleNames) {
     throw new UsageError(
       '--encrypt-to and --change-recipients apply only to a file or folder on this computer. Download the content first'
     )
@@ -124,7 +124,7 @@ The name becomes equal to the folder. If that removes or reverts files that this
 
 With --merge, only the changes in this folder are sent, and other people's changes stay. If both have changed a file, both files are kept. The folder remembers the option. To also receive their changes, use \`sync\` instead.
 
-Every member of the cluster can read a version that is not encrypted. Encryption does not hide the names and sizes of files, and does not prove who wrote a file. With --encrypt-to, each file is encrypted on this computer, and an unchanged file is not stored again. The folder remembers the public keys, and its files are left out of plaintext uploads. Without a private key, the content is lost. \`keygen\` creates one.
+Every member of the cluster can read a version that is not encrypted. Encryption does not hide the sizes and dates of files, and does not prove who wrote a file. With --encrypt-to, each file and its name are encrypted on this computer, and an unchanged file is not stored again. The folder remembers the public keys, and its files are left out of plaintext uploads. Without a private key, the content is lost. \`keygen\` creates one.
 
 An unshared version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped, as are the temporary files of \`get\`.
 

@@ -12,7 +12,7 @@ import { command, type CommandContext, optional, repeated, toggle } from '../com
 import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { exclusionsOfJob } from '../lookup/name-job.ts'
 import { decisionOptions, explainDecisions, undecided } from '../publish/decisions.ts'
-import { publishFlags, sourceFlags, versionFlags } from '../publish/flags.ts'
+import { hideNamesOf, publishFlags, sourceFlags, versionFlags } from '../publish/flags.ts'
 import { explainRetention } from '../publish/job-guards.ts'
 import { checkCopies } from '../publish/outcome.ts'
 import { printSettings } from '../publish/print-plan.ts'
@@ -26,6 +26,7 @@ export const syncFlags = {
   dryRun: toggle('list what would be sent and received, and change nothing'),
   identity: repeated('file', 'encrypt and decrypt with the age key in this file; the folder remembers its path', 'i'),
   encryptTo,
+  visibleNames: toggle('for a new encrypted name, leave the file names readable'),
   ...sourceFlags,
   excludeBase,
   unexclude,
@@ -62,6 +63,7 @@ async function runOnce (context: CommandContext<typeof syncFlags>, path: string,
   let synced = undefined as Synced | undefined
   const result = await syncFolder(client, path, {
     ...flags,
+    hideNames: hideNamesOf(flags),
     ...decisionOptions(context, source),
     name,
     context,
