@@ -107,7 +107,7 @@ async function pay (payer: Daemon, owners: readonly Daemon[]): Promise<void> {
 /** A customer's folder, as it is published first, and the file that changes then. */
 const folderOf = (customer: Customer) => ({
   customer,
-  first: { 'notes.txt': textOf(3000), 'scans/passport.txt': textOf(1_500_000), 'taxes.txt': textOf(40_000) },
+  first: { 'notes.txt': textOf(3000), 'scanned/passport.txt': textOf(1_500_000), 'taxes.txt': textOf(40_000) },
   change: { 'notes.txt': textOf(5000) }
 })
 
@@ -157,7 +157,7 @@ it.runIf(has('network'))(`customers keep private files with paid owners${needs('
   for (const [index, { customer, first, change }] of folders.entries()) {
     const bytes = await customer.usedBytes()
     const overhead = bytes - sizeOf(first) - sizeOf({ ...first, ...change })
-    expect([overhead > 0, overhead < 6000], `${overhead} bytes of overhead`).toEqual([true, true])
+    expect([overhead > 0, overhead < 8000], `${overhead} bytes of overhead`).toEqual([true, true])
     expect(customers[index]).toMatchObject({ owner: customer.owner, names: 1, versions: 2, bytes })
   }
 
@@ -188,7 +188,8 @@ it.runIf(has('network'))(`customers keep private files with paid owners${needs('
       ...Object.entries({ ...first, 'changed notes.txt': change['notes.txt'] })
         .map(([path, text]) => tracesOf(`${owner}'s ${path}`, text))
     ) as Traces
-  const secrets = Object.assign({}, ...folders.map(tracesIn)) as Traces
+  const fileNames = { 'file names': ['scanned/', 'passport.txt', 'taxes.txt'] }
+  const secrets = Object.assign(fileNames, ...folders.map(tracesIn)) as Traces
   for (const server of servers) if (server.isRunning) await server.stop()
   // The payer has cached the files that it has read for the customers and for the backup.
   for (const folder of [backup, ...servers.map((server) => dirname(server.folder))]) {
@@ -196,10 +197,10 @@ it.runIf(has('network'))(`customers keep private files with paid owners${needs('
     expect([found(files, { ...secrets, ...tracesOf('control', control) }), countAgeFiles(files)], folder)
       .toEqual([['text of control', 'hash of control'], ageFiles])
   }
-  // Names are not secret, so they serve as the control for the logs.
+  // The published names are not secret, so they serve as the control for the logs.
   const logs = servers.map(({ log }) => Buffer.from(log))
   expect(found(logs, { ...secrets, name: [encodeURIComponent(nameOf('ana'))] })).toEqual(['name'])
   // The search also finds a key, and the hashes that `publish` keeps, where they belong.
   expect(found(await filesBelow(join(internet.folder, 'ana')), secrets))
-    .toEqual(expect.arrayContaining(['key of ana', "text of ana's taxes.txt", "hash of ana's taxes.txt"]))
+    .toEqual(expect.arrayContaining(['key of ana', "text of ana's taxes.txt", "hash of ana's taxes.txt", 'file names']))
 })

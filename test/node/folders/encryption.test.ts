@@ -4,8 +4,9 @@ import { CID } from 'multiformats/cid'
 import { readdir, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, it, vi } from 'vitest'
-import { generateKey } from '../../../src/content/encryption/age.ts'
-import { StoredNode, type TreeNode } from '../../../src/content/versions/merge/nodes.ts'
+import { decryptionWith, generateKey } from '../../../src/content/encryption/age.ts'
+import { openNameCipher } from '../../../src/content/encryption/name-cipher.ts'
+import { contentOf, StoredNode, type TreeNode, withCipher } from '../../../src/content/versions/merge/nodes.ts'
 import type { Names } from '../../../src/content/versions/names.ts'
 import { Family, settleFiles } from './family.ts'
 
@@ -26,7 +27,9 @@ async function stored (family: Family, identity: string) {
     cids[path] = String(node.cid)
   }
   const blockGet = async (cid: CID) => await peer.block?.(cid, { root: CID.parse(current.cid) }) ?? expect.unreachable()
-  await family.complete(read('', new StoredNode({ cid: CID.parse(current.content), size: 0 }, blockGet)))
+  const { nameKey } = current
+  const cipher = nameKey && (async () => await openNameCipher(nameKey, await decryptionWith([identity])))
+  await family.complete(read('', contentOf(current, withCipher(blockGet, cipher))))
   return { texts, cids }
 }
 

@@ -1,4 +1,4 @@
-/** Tests what a server of 0.6.0 does with an encrypted name, and what clients refuse to send through it. */
+/** Tests what earlier releases do with an encrypted name, and what clients refuse to send through them. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
@@ -40,7 +40,7 @@ describe.runIf(has('history'))(`a server of 0.6.0${needs('history')}`, () => {
     await mkdir(source)
     await writeFile(join(source, 'a.txt'), secret)
     const [recipient] = /age1\w+/.exec(await current.pinswarm(`keygen ${key}`)) ?? []
-    await current.pinswarm(`publish ${source} --name ${name} --encrypt-to ${recipient} --wait`)
+    await current.pinswarm(`publish ${source} --name ${name} --encrypt-to ${recipient} --visible-names --wait`)
     const { current: version } = await current.client.names.get(name) ?? expect.unreachable()
     await eventually(async () => expect(await old.files()).toEqual([`pinswarm/names/${name}`]))
 
@@ -91,5 +91,42 @@ describe.runIf(has('history'))(`a server of 0.6.0${needs('history')}`, () => {
     await expect(old.pinswarm(`publish ${source} --name new --encrypt-to ${recipient}`)).rejects.toThrow('0.7.0')
     expect(await old.files()).toEqual([`pinswarm/names/${name}`])
     expect(await old.pinswarm(`cat --backup ${backup} --identity ${key} ${name}/a.txt`) === secret).toBe(true)
+  })
+})
+
+describe.runIf(has('history'))(`a server of 0.7.0${needs('history')}`, () => {
+  beforeAll(async () => void await buildRelease('0.7.0'), 1_200_000)
+
+  test('shares its encrypted names, and adds no plain file name to hidden ones', { timeout: 600_000 }, async (t) => {
+    const [machines, work] = [new Machines(), await temporaryFolder()]
+    t.onTestFailed(() => machines.printLogs())
+    t.onTestFinished(async () => await machines.remove())
+    const [key, source, file] = [join(work, 'key.txt'), join(work, 'taxes'), join(work, 'taxes', 'a.txt')]
+    const variables = { XDG_STATE_HOME: join(work, 'state'), XDG_CACHE_HOME: join(work, 'cache') }
+    const [old, current] = [await machines.create('old', variables), await machines.create('current', variables)]
+    old.install(await buildRelease('0.7.0'))
+    await old.start()
+    await current.start('join', (await old.invite()).trim())
+    await eventually(async () => expect([await old.servers(), await current.servers()]).toEqual([2, 2]))
+    await mkdir(source)
+    await writeFile(file, 'one')
+    const to = `--encrypt-to ${(await old.pinswarm(`keygen ${key}`)).trim()}`
+    await old.pinswarm(`publish ${source} --name visible ${to} --wait`)
+    expect(await current.pinswarm(`cat -i ${key} visible/a.txt`)).toBe('one')
+    await writeFile(file, 'two')
+    await current.pinswarm(`publish ${source} --name visible --wait`)
+    expect(await old.pinswarm(`cat -i ${key} visible/a.txt`)).toBe('two')
+
+    await current.pinswarm(`publish ${source} --name hidden ${to} --wait`)
+    const put = `name put hidden ${file} b.txt ${to}`
+    await expect(old.pinswarm(put)).rejects.toThrow('a later release of pinswarm has written')
+    const viaCurrent = `--host /ip4/127.0.0.1/tcp/${new URL(current.url).port}`
+    for (const line of [put, 'name mv hidden a.txt b.txt', `publish ${source} --name hidden ${to}`]) {
+      await expect(old.pinswarm(`${viaCurrent} ${line}`), line).rejects.toThrow('are hidden')
+    }
+    expect((await current.client.names.get('hidden'))?.versions).toHaveLength(1)
+    // The daemon keeps running the old release.
+    old.install(programFolder)
+    await expect(old.pinswarm(`publish ${source} --name new ${to}`)).rejects.toThrow('use --visible-names')
   })
 })
