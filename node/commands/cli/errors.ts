@@ -1,5 +1,6 @@
 /** Formats errors for stderr. Messages carry no prefix: it is added here, in the style of the program. */
 import { withDurationAdvice } from '../../../src/base/foreign-errors.ts'
+import { redactIdentities } from '../../../src/content/encryption/key-text.ts'
 import { explainedText } from '../../system/file-errors.ts'
 import { commandAdvice } from './advice.ts'
 import type { Command } from './command.ts'
@@ -13,8 +14,9 @@ import { didYouMean, similarCommands, similarNames } from './suggest.ts'
  * `error STEP: REASON` or `error : MESSAGE`.
  */
 export function errorLine (program: string, error: unknown): string {
-  if (isPinswarm(program)) return `error: ${withDurationAdvice(explainedText(error))}`
-  return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${explainedText(error)}`
+  const text = redactIdentities(explainedText(error))
+  if (isPinswarm(program)) return `error: ${withDurationAdvice(text)}`
+  return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${text}`
 }
 
 function unknownOption ({ flag, known }: UnknownFlagError): string {
@@ -26,7 +28,7 @@ function unknownOption ({ flag, known }: UnknownFlagError): string {
 export function usageText (program: string, words: readonly string[], error: UsageError): string {
   const line = isPinswarm(program)
     ? errorLine(program, error instanceof UnknownFlagError ? unknownOption(error) : error)
-    : `Incorrect Usage: ${error.message}`
+    : `Incorrect Usage: ${redactIdentities(error.message)}`
   return `${line}\nSee: ${[program, ...words].join(' ')} --help\n`
 }
 

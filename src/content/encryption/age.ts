@@ -1,5 +1,12 @@
 /** Encrypts and decrypts files in the age format. The cipher is large, so import this module only on demand. */
-import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption'
+import {
+  armor,
+  Decrypter,
+  Encrypter,
+  generateHybridIdentity,
+  generateX25519Identity,
+  identityToRecipient
+} from 'age-encryption'
 import { chunksOf } from '../../base/async/stream-chunks.ts'
 import {
   ageHeader,
@@ -10,6 +17,7 @@ import {
   InvalidKeyError,
   sortedRecipients
 } from './cipher.ts'
+import { decodeKeyText, identityProblem, keyLines, type KeyProblem, keyProblems, recipientProblem } from './key-text.ts'
 
 type Chunks = AsyncIterable<Uint8Array>
 
@@ -30,15 +38,20 @@ function streamOf (content: Chunks): ReadableStream<Uint8Array> {
   })
 }
 
-/** Generates a key pair. Files that are encrypted to `recipient` can be read only with `identity`. */
-export async function generateKey (): Promise<{ readonly identity: string, readonly recipient: string }> {
-  const identity = await generateX25519Identity()
+/**
+ * Generates a key pair. Files that are encrypted to `recipient` can be read only with `identity`. A post-quantum key
+ * makes each file about 1.5 kB larger, and needs version 1.3 of the age program.
+ */
+export async function generateKey (
+  { postQuantum = false }: { readonly postQuantum?: boolean } = {}
+): Promise<{ readonly identity: string, readonly recipient: string }> {
+  const identity = await (postQuantum ? generateHybridIdentity() : generateX25519Identity())
   return { identity, recipient: await identityToRecipient(identity) }
 }
 
 /** Creates an `Encryption` for age public keys. Throws InvalidKeyError if there is none, or if one is invalid. */
 export async function encryptionTo (recipients: readonly string[]): Promise<Encryption> {
-  if (recipients.length === 0) throw new InvalidKeyError('at least one recipient is required', 0)
+  if (recipients.length === 0) throw new InvalidKeyError('at least one recipient is required', 0, 'empty')
   const sorted = sortedRecipients(recipients)
   const encrypter = new Encrypter()
   for (const recipient of sorted) {
@@ -46,7 +59,12 @@ export async function encryptionTo (recipients: readonly string[]): Promise<Encr
       encrypter.addRecipient(recipient)
     } catch {
       const index = recipients.findIndex((each) => each.trim() === recipient)
-      throw new InvalidKeyError(`recipient ${index + 1} is not an age public key (age1…)`, index)
+      const reason = recipientProblem(recipient) ?? 'mistyped'
+      throw new InvalidKeyError(
+        `recipient ${index + 1} is not an age public key: ${keyProblems[reason]}`,
+        index,
+        reason
+      )
     }
   }
   const emptyFileBytes = (await encrypter.encrypt('')).length
@@ -100,22 +118,40 @@ export async function* decrypt (decrypter: Decrypter, content: Chunks, name: str
  * InvalidKeyError if there is no item, or if one is invalid.
  */
 export async function decryptionWith (identities: readonly string[]): Promise<Decryption> {
-  if (identities.length === 0) throw new InvalidKeyError('at least one identity is required', 0)
+  if (identities.length === 0) throw new InvalidKeyError('at least one identity is required', 0, 'empty')
   const decrypter = new Decrypter()
   const recipients: string[] = []
   for (const [index, text] of identities.entries()) {
-    const invalid = (): Error =>
-      new InvalidKeyError(`identity ${index + 1} is not an age private key (AGE-SECRET-KEY-…)`, index)
-    const keys = text.split('\n').map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#'))
-    if (keys.length === 0) throw invalid()
-    try {
-      for (const key of keys) {
+    const invalid = (reason: KeyProblem): Error =>
+      new InvalidKeyError(`identity ${index + 1} is not an age private key: ${keyProblems[reason]}`, index, reason)
+    const lines = keyLines(text)
+    if (lines.length === 0) throw invalid('empty')
+    for (const { key } of lines) {
+      try {
         decrypter.addIdentity(key)
         recipients.push(await identityToRecipient(key))
+      } catch {
+        // The error of the library is dropped, because it quotes the key.
+        throw invalid(identityProblem(key) ?? 'mistyped')
       }
-    } catch {
-      throw invalid()
     }
   }
   return { recipients: sortedRecipients(recipients), decrypt: (content, name) => decrypt(decrypter, content, name) }
+}
+
+/** Returns the binary form of a key file that `age --passphrase` has encrypted. Returns undefined for any other file. */
+export function protectedKeyIn (file: Uint8Array): Uint8Array | undefined {
+  let binary = file
+  try {
+    binary = armor.decode(decodeKeyText(file))
+  } catch { /* The file is not armored. */ }
+  const start = `${ageHeader}-> scrypt `
+  return String.fromCharCode(...binary.subarray(0, start.length)) === start ? binary : undefined
+}
+
+/** Decrypts a result of `protectedKeyIn`. Returns undefined if the passphrase is wrong, or if the file is damaged. */
+export async function unlockKey (binary: Uint8Array, passphrase: string): Promise<Uint8Array | undefined> {
+  const decrypter = new Decrypter()
+  decrypter.addPassphrase(passphrase)
+  return await decrypter.decrypt(binary).catch(() => undefined)
 }

@@ -2,6 +2,7 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
 import { DecodeError } from '../../base/errors.ts'
+import type { KeyProblem } from './key-text.ts'
 
 /** Encrypts files to a list of age public keys, which are called recipients. */
 export interface Encryption {
@@ -55,8 +56,10 @@ export class DecryptionError extends DecodeError {
 export class InvalidKeyError extends DecodeError {
   /** The position of the key in its list, from 0. */
   readonly index: number
-  constructor (message: string, index: number) {
+  readonly reason: KeyProblem
+  constructor (message: string, index: number, reason: KeyProblem = 'not_a_key') {
     super(message)
     this.index = index
+    this.reason = reason
   }
 }

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { InvalidKeyError } from '../../../../src/content/encryption/cipher.ts'
+import { decodeKeyText, keyProblems, maxKeyFileBytes } from '../../../../src/content/encryption/key-text.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { type Keyring, keyringOf, recipientsHashOf } from '../../encryption/keyring.ts'
 import { problemText } from '../../problem.ts'
@@ -10,16 +11,15 @@ import { openDialog } from '../../ui/dialog.tsx'
 import { Button, Dialog, Field, Icon, Notice } from '../../ui/index.ts'
 import type { NameProps } from './actions.ts'
 
-/** The number of bytes that are read from a key file. */
-const maxKeyFileSize = 2 ** 20
-
 interface DialogProps {
   readonly keyring: Keyring
   readonly onClose: () => void
 }
 
 const textOf = (error: unknown, invalid: string): string =>
-  error instanceof InvalidKeyError ? invalid : `Could not check it: ${problemText(error)}`
+  error instanceof InvalidKeyError
+    ? `${invalid}: ${keyProblems[error.reason]}`
+    : `Could not check it: ${problemText(error)}`
 
 function KeyDialog ({ keyring, onClose }: DialogProps): JSX.Element {
   const [text, setText] = useState('')
@@ -30,7 +30,7 @@ function KeyDialog ({ keyring, onClose }: DialogProps): JSX.Element {
       .then(onClose, (cause: unknown) => setError(textOf(cause, invalid)))
   const submit = (event: Event): void => {
     event.preventDefault()
-    enter(Promise.resolve(text), 'This is not a valid private key. One starts with AGE-SECRET-KEY-.')
+    enter(Promise.resolve(text), 'This is not a valid private key')
   }
   return (
     <Dialog title="Enter the key" onClose={onClose}>
@@ -63,7 +63,8 @@ function KeyDialog ({ keyring, onClose }: DialogProps): JSX.Element {
             const [file] = currentTarget.files ?? []
             currentTarget.value = ''
             if (file !== undefined) {
-              enter(file.slice(0, maxKeyFileSize).text(), `${file.name} has no valid private key.`)
+              const bytes = file.slice(0, maxKeyFileBytes).arrayBuffer()
+              enter(bytes.then((read) => decodeKeyText(new Uint8Array(read))), `${file.name} has no valid private key`)
             }
           }}
         />
@@ -86,7 +87,7 @@ function RecipientsDialog ({ keyring, hash, onClose }: DialogProps & { readonly 
         matches
           ? onClose()
           : setError('These keys and yours are not the recipients of this name. Enter all of them, and no others.'),
-      (cause: unknown) => setError(textOf(cause, 'One of these is not a valid public key. Each starts with age1.'))
+      (cause: unknown) => setError(textOf(cause, 'One of these is not a valid public key'))
     )
   }
   return (
