@@ -87,11 +87,14 @@ export function expandArguments (args: readonly string[], usage = ''): readonly 
   })
 }
 
+/** Expands the value of a flag that is a path. */
+export const expandFlagPath = (word: string, platform = process.platform): string =>
+  platform === 'win32' ? expandPath(word) : expandHome(word)
+
 /** Expands the values of the flags that take paths. */
 export function expandFlags (values: Parsed['values'], flags: Flags, platform: NodeJS.Platform): Parsed['values'] {
-  const expand = platform === 'win32' ? expandPath : expandHome
   const expanded = (value: unknown): unknown =>
-    Array.isArray(value) ? value.map(expanded) : typeof value === 'string' ? expand(value) : value
+    Array.isArray(value) ? value.map(expanded) : typeof value === 'string' ? expandFlagPath(value, platform) : value
   return Object.fromEntries(
     Object.entries(values).map(([key, value]) => [
       key,

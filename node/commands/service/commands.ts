@@ -184,7 +184,10 @@ const config = command({
       usage: '<FILE>',
       minArguments: 1,
       flags: {
-        encryptTo: repeated('recipient', 'encrypt to this age public key; can be repeated (required)'),
+        encryptTo: repeated(
+          'age1…|file',
+          'encrypt to this age public key, or to those in this file; can be repeated (required)'
+        ),
         force: toggle('replace FILE if it exists')
       },
       examples: [['config backup attic.age --encrypt-to age1ql3z…', 'use a public key from `pinswarm keygen`']],

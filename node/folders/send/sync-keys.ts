@@ -36,7 +36,10 @@ export async function syncKeysOf (
   if (paths.length === 0) {
     throw new UsageError(`syncing ${name} needs a private key, because it is encrypted. Add --identity KEYFILE`)
   }
-  const decryption = await (await import('../disk/encryption.ts')).decryptionWith(paths)
+  const { decryptionWith, encryptionTo } = await import('../disk/encryption.ts')
+  // A mistyped public key would otherwise be reported as a wrong key file.
+  if (encryptTo.length > 0) await encryptionTo(encryptTo)
+  const decryption = await decryptionWith(paths)
   const known = encryptTo.length > 0 ? encryptTo : record.recipients ?? []
   if (known.length > 0 && !known.some((each) => decryption.recipients.includes(each.trim()))) {
     throw new UsageError(

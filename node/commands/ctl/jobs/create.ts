@@ -12,7 +12,6 @@ import { fileError } from '../../../folders/disk/files.ts'
 import { optionOf } from '../../../folders/record/exclusions.ts'
 import { RecordStore } from '../../../folders/record/store.ts'
 import { type CommandContext, type CtlContext, dashed, type Flags, UsageError, type Values } from '../command.ts'
-import { decryptionOf } from '../decrypt-flags.ts'
 import type { filterFlags } from '../flags/selection.ts'
 import { parseTarget } from '../ids.ts'
 import { commandOf, splitFlags } from './flags.ts'
@@ -182,7 +181,7 @@ export async function createSyncJob (
   const remembered = isNew ? undefined : await RecordStore.open(context, { name, path: await realpath(source) })
   const given = flags.identity.length > 0 ? flags.identity : remembered?.record.identities ?? []
   // A private key that was given by mistake must not reach the disk, or the arguments of a process.
-  await decryptionOf({ identity: given })
+  if (given.length > 0) await (await import('../../../folders/disk/encryption.ts')).requireUnattendedKeys(given)
   await requirePublicKeys(flags.encryptTo)
   const identity = given.map((file) => resolve(file))
   const words = splitFlags('sync', definitions, { ...withAbsolutePaths(flags), name, identity })

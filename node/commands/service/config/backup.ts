@@ -6,8 +6,10 @@ import { readRecovery } from '../../../features/access/recovery/read-folder.ts'
 import { decodeRecovery, encodeRecovery } from '../../../features/access/recovery/recovery-file.ts'
 import { exists } from '../../../folder/setup.ts'
 import { encryptionTo } from '../../../folders/disk/encryption.ts'
+import { requireUnmixed } from '../../../folders/disk/key-files.ts'
 import { writeDurable } from '../../../system/durable-write.ts'
 import { wrapped } from '../../ctl/format/table.ts'
+import { recipientsOf } from '../../recipients-flag.ts'
 import { CommandError, doing, type ServiceContext } from '../context.ts'
 import { loadConfig, localDocument } from '../folder-access.ts'
 import { contentsText } from './recovery-report.ts'
@@ -29,7 +31,8 @@ export async function configBackup (context: ServiceContext, file: string, flags
   await localDocument(folder, saving, 'Keep a copy of that file and of identity.json instead')
   const loaded = await loadConfig(context)
   await doing(saving, async () => {
-    const encryption = await encryptionTo(flags.encryptTo)
+    const encryption = await encryptionTo(flags.encryptTo.flatMap(recipientsOf))
+    requireUnmixed(encryption.recipients)
     const plaintext = encodeRecovery(
       await readRecovery(folder, loaded, { environment, log: logger.forComponent('service') })
     )

@@ -101,7 +101,7 @@ test('refuses invalid keys and options before it uploads, and prints no private 
   const cases = [
     ['not an age public key', 'add', '--encrypt-to', '', file],
     ['not an age public key', 'add', '--encrypt-to', key.secret, file],
-    ['value 2 of', 'add', '--encrypt-to', key.recipient, '--encrypt-to', key.recipient.slice(0, -1), file],
+    ['key 2 of', 'add', '--encrypt-to', key.recipient, '--encrypt-to', key.recipient.slice(0, -1), file],
     ['cannot be combined', 'add', '--encrypt-to', key.recipient, '--format', 'car', file],
     ['cannot be combined', 'add', '--encrypt-to', key.recipient, '--nocopy', file],
     ['cannot be combined', 'get', '--identity', key.file, '--format', 'car', 'bafkqaaa'],
