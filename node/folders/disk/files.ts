@@ -45,6 +45,10 @@ export interface WalkOptions {
   readonly onModified?: ((found: Found, what: 'removed' | 'changed') => void) | undefined
   /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
   readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
+  /** Returns false if an upload leaves out a small file because of its content. It can throw FileError. */
+  readonly admitsContent?: ((file: Found, content: Uint8Array) => boolean) | undefined
+  /** Returns false if the totals leave out a file. */
+  readonly admitsFile?: ((file: Found, stats: BigIntStats) => boolean) | undefined
 }
 
 /** Files up to this size in bytes are read in a single call. */
@@ -276,8 +280,8 @@ export function attributesOf (
   }
 }
 
-/** Creates the upload entry for a path. */
-function entryOf (found: Found, root: string, options: WalkOptions): UploadEntry {
+/** Creates the upload entry for a path. Returns undefined if its content is not admitted. */
+function entryOf (found: Found, root: string, options: WalkOptions): UploadEntry | undefined {
   const { path, relative, kind } = found
   if (kind === 'other') throw new UsageError(`${path.toWellFormed()} is neither a file nor a directory`)
   const attributes = storesAttributes(options) ? attributesOf(path, options) : {}
@@ -286,7 +290,9 @@ function entryOf (found: Found, root: string, options: WalkOptions): UploadEntry
   const entry = { path: relative === '' ? root : `${root}/${relative}`, ...attributes }
   if (kind === 'directory') return { kind, ...entry }
   if (kind === 'symlink') return { kind, ...entry, target: linkTargetOf(path) }
-  return { kind, ...entry, content: contentOf(path, () => options.onModified?.(found, 'changed')) }
+  const content = contentOf(path, () => options.onModified?.(found, 'changed'))
+  if (content instanceof Uint8Array && options.admitsContent?.(found, content) === false) return undefined
+  return { kind, ...entry, content }
 }
 
 /**
@@ -352,6 +358,7 @@ export async function totalsAt (path: string, options: WalkOptions, onEntry?: On
     } catch (cause) {
       skip(found, fileError('lstat', found.path, cause), options)
     }
+    if (stats?.isFile() === true && options.admitsFile?.(found, stats) === false) continue
     onEntry?.(found, stats)
     if (found.kind !== 'directory') files++
     if (found.kind === 'file') bytes += Number(stats?.size ?? 0)

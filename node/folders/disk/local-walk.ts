@@ -1,12 +1,14 @@
 /**
  * Walks local files for `add` and `publish`. Selects the entries to upload, and reports the entries that are left out.
  */
+import type { BigIntStats } from 'node:fs'
 import { sep } from 'node:path'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { plural } from '../../../src/base/encoding/counts.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../src/base/format-list.ts'
 import { splitTime, storesAttributes } from '../../../src/content/adder/attributes.ts'
+import { identitiesIn } from '../../../src/content/encryption/find-identities.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
 import { type Exclusion } from '../../../src/features/folders/record.ts'
@@ -15,6 +17,7 @@ import { type ExclusionFlags, Exclusions } from './exclusions.ts'
 import {
   attributesOf,
   entriesAt,
+  fileError,
   type Found,
   type OnEntry,
   type Totals,
@@ -25,13 +28,17 @@ import {
 import type { OwnFolder } from './own-folders.ts'
 import { isTemporary } from './partial.ts'
 import { locationsOf } from './patterns.ts'
+import { PrivateKeys } from './private-keys.ts'
 
 /**
  * For each attribute, true stores it and false removes it. Undefined stores it for no uploaded entry, but is no reason to
  * upload an entry that a published name already has.
  */
 export type AttributeFlags = Pick<WalkOptions, 'preserveMode' | 'preserveMtime'>
-export type WalkFlags = ExclusionFlags & AttributeFlags
+export interface WalkFlags extends ExclusionFlags, AttributeFlags {
+  /** True to store the files that hold a private key. False also forgets those that the folder has allowed. */
+  readonly allowKeys?: boolean | undefined
+}
 
 /** The rules in which `add` and `publish` differ. */
 export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
@@ -41,6 +48,8 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
   readonly skipsSpecial?: boolean
   /** Receives the temporary files of downloads, which are otherwise reported. */
   readonly onTemporary?: ((found: Found) => void) | undefined
+  /** The paths of the files that a folder stores although they hold a private key. */
+  readonly allowedKeys?: readonly string[] | undefined
   /** @default process.platform */
   readonly platform?: NodeJS.Platform
 }
@@ -57,6 +66,11 @@ export interface ReadOptions {
   readonly onModified?: WalkOptions['onModified']
   /** Called for each file in a folder before it is opened. The file is left out if it returns true. */
   readonly skips?: ((file: Found) => boolean) | undefined
+  /**
+   * Lets `totals` find the files with a private key, so that a plan can leave them out. Without such a walk, they are
+   * left out when `entries` has read them, which costs no additional read.
+   */
+  readonly holdsKey?: ((file: Found, stats: BigIntStats) => boolean) | undefined
 }
 
 /** What the records of folders make a walk leave out. */
@@ -94,6 +108,7 @@ export class LocalWalk {
   readonly excluded = new Map<string, Found>()
   /** The paths of the sources that are data folders of a peer or of kubo, and therefore contain a private key. */
   readonly withKeys = new Set<string>()
+  readonly keys: PrivateKeys
   readonly hasAttributes: boolean
   /** True if `--preserve-mode` is given on Windows, where it stores only which files are read-only. */
   readonly lacksModes: boolean
@@ -115,13 +130,14 @@ export class LocalWalk {
   }
 
   constructor (
-    { preserveMode, preserveMtime }: AttributeFlags,
+    { preserveMode, preserveMtime, allowKeys }: Omit<WalkFlags, keyof ExclusionFlags>,
     policy: WalkPolicy,
     exclusions: Exclusions
   ) {
     this.lacksModes = preserveMode === true && (policy.platform ?? process.platform) === 'win32'
     this.#options = { preserveMode, preserveMtime, hasModes: !this.lacksModes, skipUnreadable: policy.skipUnreadable }
     this.hasAttributes = storesAttributes(this.#options)
+    this.keys = new PrivateKeys(allowKeys, policy.allowedKeys)
     this.#policy = policy
     this.#exclusions = exclusions
   }
@@ -142,30 +158,45 @@ export class LocalWalk {
     }
     const isExcludedHere = this.#exclusions.below(given, exclusions)
     const isExcluded = (relative: string): boolean => isExcludedHere(relative) || isExcludedAbove?.(relative) === true
-    const optionsOf = ({ selection, skips, onModified }: ReadOptions = {}): WalkOptions => ({
+    const keyFiles = new Set<string>()
+    let hasListedKeys = false
+    const admitsKey = (file: Found, isListing: boolean): boolean => {
+      if (this.keys.admit(file)) return true
+      // A plan counts on this file, which has got its key since. It is treated like one that cannot be read.
+      if (hasListedKeys && !isListing) throw fileError('read', file.path, new Error('it holds an age private key'))
+      this.keys.leftOut.set(file.path, file)
+      keyFiles.add(file.relative)
+      return false
+    }
+    const optionsOf = ({ selection, skips, onModified, holdsKey }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
       onFailure,
       onModified,
       includes: (found) =>
         selection?.has(found.relative) !== false && includes?.(found.relative) !== false
-        && this.#admits(found, isExcluded, isEncrypted)
+        && !keyFiles.has(found.relative) && this.#admits(found, isExcluded, isEncrypted)
         && (found.kind !== 'file' || skips?.(found) !== true),
       onUnreadable: (found, reason) => {
         this.#notes.add(`skipped: ${reason}`)
         if (found.kind !== 'other') this.#unread.add(found.path)
       },
-      onOwnFolder: (found, folder) => this.#reportOwn(found, folder)
+      onOwnFolder: (found, folder) => this.#reportOwn(found, folder),
+      admitsContent: (file, content) => identitiesIn(content).length === 0 || admitsKey(file, false),
+      admitsFile: holdsKey && ((file, stats) => !holdsKey(file, stats) || admitsKey(file, true))
     })
     return {
       admits: (relative, isFolder) =>
         relative.split('/').every((name, at, names) => {
           const [each, isEachFolder] = [names.slice(0, at + 1).join('/'), isFolder || at < names.length - 1]
           return (!name.startsWith('.') || this.#policy.includesHidden(name)) && !isRecordFolder(name)
-            && !isTemporary(name)
+            && !isTemporary(name) && !keyFiles.has(each)
             && !isExcluded(each + (isEachFolder ? '/' : '')) && isEncrypted?.(each, isEachFolder) !== true
         }),
       paths: () => walk(path, optionsOf()),
-      totals: async (options, onEntry) => await totalsAt(path, optionsOf(options), onEntry),
+      totals: async (options, onEntry) => {
+        hasListedKeys ||= options?.holdsKey !== undefined
+        return await totalsAt(path, optionsOf(options), onEntry)
+      },
       entries: (name, options) => {
         const onModified: WalkOptions['onModified'] = (found, what) => this.#modified.set(found.path, what)
         return entriesAt(path, name, optionsOf({ ...options?.isUpload !== false && { onModified }, ...options }))
@@ -194,6 +225,7 @@ export class LocalWalk {
   warnings (): string {
     return [
       ...this.#notes,
+      ...this.keys.warnings,
       ...this.lacksModes
         ? ['warning: Windows has no file modes, so --preserve-mode stores only which files are read-only']
         : [],

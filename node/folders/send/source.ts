@@ -1,13 +1,15 @@
 /** Opens files and folders of this computer for a new version, and checks that they may be published. */
+import type { BigIntStats } from 'node:fs'
 import { shortList } from '../../../src/base/format-list.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { note } from '../../client/notes.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import type { Totals } from '../disk/files.ts'
+import type { Found, Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
 import { LocalContent, type UseRules } from './content.ts'
 import { Disks } from './disks.ts'
 import { stampOf } from './file-cache.ts'
+import { KeySearch } from './key-search.ts'
 
 export interface SourceOptions {
   readonly share: boolean
@@ -27,6 +29,8 @@ export interface OpenSource {
   /** The result of `stampOf` for each path, which saves the cache a second system call. */
   readonly stamps: ReadonlyMap<string, string | undefined>
   readonly disks: Disks
+  /** The paths of the files that are left out because they hold a private key. */
+  readonly keyFiles: readonly string[]
 }
 
 export const walkPolicy = ({ share, hidden }: Pick<SourceOptions, 'share' | 'hidden'>): WalkPolicy => ({
@@ -39,11 +43,18 @@ export async function openSource (
   walk: LocalWalk,
   path: string,
   scope: SourceScope,
-  rules: UseRules = {}
+  rules: UseRules = {},
+  search = new KeySearch()
 ): Promise<OpenSource> {
   const [content, listing] = [new LocalContent(path, walk, scope, rules), new Map<string, boolean>()]
   const [stamps, disks] = [new Map<string, string | undefined>(), new Disks()]
-  const totals = await content.totals({}, (found, stats) => {
+  const withKey: string[] = []
+  function holdsKey (file: Found, stats: BigIntStats): boolean {
+    const isKey = search.holdsKey(file, stats)
+    if (isKey) withKey.push(file.relative)
+    return isKey
+  }
+  const totals = await content.totals({ holdsKey }, (found, stats) => {
     const stamp = stampOf(stats)
     listing.set(found.relative, found.kind === 'directory')
     stamps.set(found.relative, stamp)
@@ -51,7 +62,7 @@ export async function openSource (
     rules.scan?.add(found, stats, stamp)
   })
   rules.scan?.complete()
-  return { path, content, totals, listing, stamps, disks }
+  return { path, content, totals, listing, stamps, disks, keyFiles: withKey.filter((each) => !listing.has(each)) }
 }
 
 /** Warns about the files that a walk has left out. Throws if one of its sources must not be published. */

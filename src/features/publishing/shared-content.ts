@@ -1,6 +1,7 @@
 /**
  * Checks the content of a shared version. It must have no unexpected dotfiles, no `identity.json` with the private key
- * of a peer, and no `_headers` file that asks for a password. A site must also have valid redirects.
+ * of a peer, and no `_headers` file that asks for a password. A site must also have valid redirects. An uploaded file
+ * must not hold an age private key. Stored files are not searched for one, because that would read all of them.
  */
 import type { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText } from '../../base/component.ts'
@@ -10,6 +11,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
+import { withoutIdentity } from '../../content/encryption/find-identities.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
@@ -54,20 +56,37 @@ export class SharedContentCheck {
   /** The names of the dotfiles and dot folders that the content may have. */
   readonly allowed: readonly string[]
   readonly #isSite: boolean
+  readonly #allowsKeys: boolean
 
-  constructor (name: string, allowed: readonly string[]) {
+  constructor (name: string, allowed: readonly string[], allowsKeys = false) {
+    this.#allowsKeys = allowsKeys
     this.allowed = allowed
     this.#isSite = name.startsWith(sitePrefix)
   }
 
   /** Checks the entries of an upload, each before its content is stored. */
   async *entries (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
-    for await (const entry of entries) {
+    for await (const entry of this.withoutKeys(entries)) {
       const path = segmentsOf(entry.path).join('/')
       this.path(path)
       const check = this.checkOf(path)
       yield entry.kind === 'file' && check !== undefined
         ? { ...entry, content: check(entry.content), whole: undefined }
+        : entry
+    }
+  }
+
+  /** Checks only that the files of an upload hold no age private key. */
+  async *withoutKeys (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
+    for await (const entry of entries) {
+      const refusal = (): Error =>
+        new PinRefusedError(
+          `sharing would make the age private key in ${
+            entry.path === '' ? 'the file' : quoted(entry.path)
+          } public. Leave out that file, or use --allow-keys`
+        )
+      yield entry.kind === 'file' && !this.#allowsKeys
+        ? { ...entry, content: withoutIdentity(entry.content, refusal), whole: undefined }
         : entry
     }
   }

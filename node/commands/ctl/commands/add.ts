@@ -13,13 +13,16 @@ import { profileNames } from '../../../../src/content/adder/profiles.ts'
 import { endedExpiryNote, keptExpiryNote } from '../../../../src/model/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { note } from '../../../client/notes.ts'
 import { warnOfPlaintext } from '../../../client/plaintext-warning.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../../../client/release.ts'
 import { isShortUpload } from '../../../client/send-version.ts'
+import { requireUnmixed } from '../../../folders/disk/key-files.ts'
 import { LocalWalk } from '../../../folders/disk/local-walk.ts'
 import { SourceScopes } from '../../../folders/record/source-scope.ts'
+import { recipientsFlag } from '../../recipients-flag.ts'
 import type { CommandContext, Values } from '../command.ts'
-import { command, ifGiven, integer, repeated, text, toggle, UsageError } from '../command.ts'
+import { command, ifGiven, integer, text, toggle, UsageError } from '../command.ts'
 import { duration } from '../flags/duration.ts'
 import { pinFlags, pinRequest } from '../flags/pin-options.ts'
 import { walkFlags } from '../flags/walk.ts'
@@ -64,10 +67,7 @@ const flags = {
   skipUnreadable: toggle(
     'report and skip entries that cannot be read, and add the rest. With --wait, the exit code is then 1'
   ),
-  encryptTo: repeated(
-    'age1…',
-    'encrypt each file to this age public key; can be repeated. Names and sizes stay visible'
-  ),
+  encryptTo: recipientsFlag('can be repeated. Names and sizes stay visible'),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
   rawLeaves: ifGiven(toggle('use raw blocks for leaf nodes')),
   cidVersion: ifGiven(integer('CID version; 1 implies --raw-leaves')),
@@ -187,7 +187,7 @@ export const add = command({
     `Adds files and directories to the cluster. Blocks are sent to the allocated machines that are online as they are read.
 Pass --wait before you delete the original.
 
-A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. A symbolic link is stored as a link, without its target. Below a directory, the folders of pinswarm, its stores and its backups are skipped, as are the temporary files of \`get\`.
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. A symbolic link is stored as a link, without its target. Below a directory, the folders of pinswarm, its stores and its backups are skipped, as are the temporary files of \`get\`. A file that holds an age private key is skipped too, and is refused as a path, unless you give --allow-keys.
 
 Every member of the cluster can read the content, unless you give --encrypt-to. Without that option, an encrypted folder below a directory is left out. Encryption does not hide the names and sizes of files, and does not prove who wrote a file.
 
@@ -212,11 +212,19 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const encryption = given.encryptTo.length === 0
       ? undefined
       : await (await import('../../../folders/disk/encryption.ts')).encryptionTo(given.encryptTo)
+    requireUnmixed(encryption?.recipients ?? [])
     const isPinswarm = context.program === 'pinswarm'
     const walk = await LocalWalk.of(given, { includesHidden: () => given.hidden, skipUnreadable: given.skipUnreadable })
     const stdinName = given.name || 'stdin'
     const scopes = new SourceScopes(context, { ...given, name: '', isEncrypted: encryption !== undefined })
-    const sources = await sourcesOf(args, { stdinName, recursive: given.recursive, isPinswarm, walk, scopes })
+    const sources = await sourcesOf(args, {
+      stdinName,
+      recursive: given.recursive,
+      isPinswarm,
+      walk,
+      scopes,
+      allowKeys: given.allowKeys
+    })
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
@@ -288,6 +296,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), hiddenNote(walk)]
       : []
     err([...notes, ...sources.map(linkWarning), walk.warnings()].join(''))
+    note(context, ...await walk.keys.ownKeyWarnings(encryption?.recipients))
     if (out.isPlain && existing.size === 0 && sources.length === 1) {
       // Ignore errors, because the note is optional and the token may lack the scope to list pins.
       err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))
@@ -302,6 +311,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     if (!given.wait) await warnIfShort(context, pinned)
     walk.requireUnmodified('the added content')
     // With --wait, exit code 0 tells a script that it may delete the original.
-    if (given.wait) walk.requireAllRead()
+    if (!given.wait) return
+    walk.requireAllRead()
+    walk.keys.requireNoneLeftOut()
   }
 })

@@ -10,6 +10,9 @@ export const walkFlags = {
   allowPlaintext: ifGiven(
     toggle('store the files of encrypted folders as plaintext too; stays on for them until --allow-plaintext=false')
   ),
+  allowKeys: ifGiven(
+    toggle('store files that hold an age private key too; publish and sync remember them until --allow-keys=false')
+  ),
   preserveMode: toggle('store permissions, which `get` restores; changes the CIDs'),
   preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs')
 } as const

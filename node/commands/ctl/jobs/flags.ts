@@ -72,6 +72,7 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
     encryptTo: 'first',
     unexclude: 'first',
     allowPlaintext: 'first',
+    allowKeys: 'first',
     // These override a check, which needs a person.
     allowShrink: 'first',
     confirm: 'first',
@@ -106,6 +107,7 @@ export const flagRules: Readonly<Record<JobKind, Readonly<Record<string, FlagRul
       'excludeBase',
       'unexclude',
       'allowPlaintext',
+      'allowKeys',
       'allowShrink',
       'confirm',
       'emptyTrash',

@@ -6,8 +6,10 @@ import { errorText } from '../../../../src/base/component.ts'
 import { splitCredentials } from '../../../../src/base/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { withoutIdentity } from '../../../../src/content/encryption/find-identities.ts'
 import { onDisk, reasonOf, statOf, type Totals } from '../../../folders/disk/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions } from '../../../folders/disk/local-walk.ts'
+import { keyRefusal } from '../../../folders/disk/private-keys.ts'
 import { isSameFile } from '../../../folders/disk/same-file.ts'
 import type { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
@@ -79,9 +81,11 @@ export interface Source {
   readonly local?: LocalSource
   /** True if the path is a symbolic link, which is stored as a link. */
   readonly isLink?: boolean
+  /** True if stdin may hold a private key. */
+  readonly allowKeys?: boolean | undefined
 }
 
-interface SourceOptions {
+interface SourceOptions extends Pick<Source, 'allowKeys'> {
   readonly stdinName: string
   readonly recursive: boolean
   /** If false, errors have the text of the Go implementation. */
@@ -100,9 +104,9 @@ async function isSame (one: Source, other: Source): Promise<boolean> {
 
 async function sourceOf (
   given: string,
-  { stdinName, recursive, isPinswarm, walk, scopes }: SourceOptions
+  { stdinName, recursive, isPinswarm, walk, scopes, allowKeys }: SourceOptions
 ): Promise<Source> {
-  if (given === '-') return { path: given, name: stdinName, identity: given }
+  if (given === '-') return { path: given, name: stdinName, identity: given, allowKeys }
   if (isUrl(given)) return { path: given, name: nameOfUrl(given), identity: given }
   const path = recoverPath(given)
   const stats = statOf(path)
@@ -156,15 +160,21 @@ export async function sourcesOf (
   return [...sources.values()]
 }
 
+function stdinOf ({ allowKeys }: Source): AsyncIterable<Uint8Array> {
+  const content = bytesOf('stdin', process.stdin)
+  return allowKeys === true ? content : withoutIdentity(content, () => keyRefusal('stdin'))
+}
+
 /** Yields the upload entries of all sources. */
 export async function* entriesOf (
   sources: readonly Source[],
   signal: AbortSignal,
   options?: ReadOptions
 ): AsyncGenerator<UploadEntry> {
-  for (const { path, name, local } of sources) {
+  for (const source of sources) {
+    const { path, name, local } = source
     if (local !== undefined) yield* local.entries(name, options)
-    else if (path === '-') yield { kind: 'file', path: name, content: bytesOf('stdin', process.stdin) }
+    else if (path === '-') yield { kind: 'file', path: name, content: stdinOf(source) }
     else yield await fromUrl(path, name, signal)
   }
 }
