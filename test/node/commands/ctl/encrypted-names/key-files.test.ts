@@ -3,7 +3,7 @@ import { armor, Encrypter } from 'age-encryption'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { parseFlags } from '../../../../../node/commands/cli/parse.ts'
 import { splitFlags } from '../../../../../node/commands/ctl/jobs/flags.ts'
 import { publishFlags } from '../../../../../node/commands/ctl/publish/flags.ts'
@@ -11,6 +11,8 @@ import { requireUnattendedKeys } from '../../../../../node/folders/disk/encrypti
 import { settleFiles } from '../../../folders/family.ts'
 import { failure } from '../publish/publisher.ts'
 import { vault } from './vault.ts'
+
+afterEach(() => void vi.restoreAllMocks())
 
 async function open () {
   const tools = await vault()
@@ -25,18 +27,13 @@ async function open () {
 /** Makes stdin and stderr a terminal, at which a user answers each question. Returns what the terminal has shown. */
 function typing (answer: string): string[] {
   const [stdin, shown, { isTTY }] = [Object.assign(new PassThrough(), { isTTY: true }), [] as string[], process.stderr]
-  const spies = [
-    vi.spyOn(process, 'stdin', 'get').mockReturnValue(stdin as unknown as typeof process.stdin),
-    vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-      if (String(text).endsWith(': ')) stdin.write(answer)
-      return shown.push(String(text)) > 0
-    })
-  ]
-  process.stderr.isTTY = true
-  onTestFinished(() => {
-    Object.assign(process.stderr, { isTTY })
-    for (const spy of spies) spy.mockRestore()
+  vi.spyOn(process, 'stdin', 'get').mockReturnValue(stdin as unknown as typeof process.stdin)
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    if (String(text).endsWith(': ')) stdin.write(answer)
+    return shown.push(String(text)) > 0
   })
+  process.stderr.isTTY = true
+  onTestFinished(() => void Object.assign(process.stderr, { isTTY }))
   return shown
 }
 
