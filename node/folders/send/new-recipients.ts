@@ -1,7 +1,7 @@
 /** Applies the rule that a new list of recipients has keys of one kind. A list that is in use keeps working. */
 import type { Encryption } from '../../../src/content/encryption/cipher.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
-import type { FolderRecord } from '../../../src/features/folders/record.ts'
+import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
 import { requireUnmixed } from '../disk/key-files.ts'
 import type { Before } from './settings.ts'
 
@@ -9,11 +9,11 @@ import type { Before } from './settings.ts'
 export function checkNewRecipients (
   { recipients, recipientsHash }: Encryption,
   { state, isReadable }: Before,
-  record: FolderRecord,
+  { record, origin }: { readonly record: FolderRecord, readonly origin: RecordOrigin },
   changeRecipients: boolean
 ): void {
-  // A folder remembers its keys even if its first publish fails, but has no value for `merges` then.
-  const isOfFolder = record.merges !== undefined && record.recipients?.join() === recipients.join()
+  // A folder remembers its keys even if its first publish fails, and its origin is then still `none`.
+  const isOfFolder = origin !== 'none' && !changeRecipients && record.recipients?.join() === recipients.join()
   const isOfName = headsOf(state).some((head) => head.recipientsHash === recipientsHash)
   // A token that cannot read the name cannot tell whether it exists.
   const isUnknown = state === undefined && !isReadable && !changeRecipients
