@@ -1,5 +1,11 @@
 import type { AbortOptions } from '../base/component.ts'
 
+/** @internal */
+export interface EncryptionQuery extends AbortOptions {
+  /** True if the version has hidden file names. */
+  readonly hidesNames: boolean
+}
+
 /** What a cluster with rewards knows about its peers. It decides which of them receive allocations. */
 export interface Admission {
   /** True if the local peer is an auditor. Only auditors may be the reconciler. */
@@ -13,5 +19,5 @@ export interface Admission {
   /** Returns the audit result for a replica. It is `unproven` if an untrusted holder has not passed its latest audit. */
   audit: (peer: string, cid: string) => 'failed' | 'unproven' | undefined
   /** Returns the cause and the remedy unless all auditors are known to support encrypted versions. @internal */
-  encryptionObjection?: ((options: AbortOptions) => Promise<string | undefined>) | undefined
+  encryptionObjection?: ((query: EncryptionQuery) => Promise<string | undefined>) | undefined
 }

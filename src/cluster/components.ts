@@ -7,6 +7,7 @@ import type { Measures } from '../base/observations/measures.ts'
 import type { Store } from '../base/store/store.ts'
 import type { AddedPinOptions, Adder } from '../content/adder/adder.ts'
 import type { PeerConnector } from '../content/ipfs/peer-connector.ts'
+import type { EncryptionMark } from '../content/versions/encryption-mark.ts'
 import type { Names } from '../content/versions/names.ts'
 import type { IpfsConnector } from '../model/blocks/connector.ts'
 import type { Lag } from '../model/log-progress.ts'
@@ -120,6 +121,8 @@ export interface PinEditor extends PinEditing, Startable {
   hasContent: (roots: readonly DagRoot[], options: AbortOptions) => Promise<readonly ContentState[]>
   /** Returns the cause and the remedy if old versions could not be removed for a day. @internal */
   readonly retentionProblem?: (() => string | undefined) | undefined
+  /** Returns the cause and the remedy if an encrypted name has plaintext from a server that was apart. @internal */
+  readonly plaintextProblem?: ((options: AbortOptions) => Promise<string | undefined>) | undefined
   /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }
@@ -361,6 +364,12 @@ export interface PeerContext {
   readonly scale: ClusterScale
   /** @internal */
   readonly withdrawals: Withdrawals
+  /**
+   * Returns how content is encrypted, if it is that of an encrypted version, or if `path`, which leads to it, begins at
+   * such a version or at a marked pin.
+   * @internal
+   */
+  readonly markOf: (cid: CID, path: string | undefined, options: AbortOptions) => Promise<EncryptionMark | undefined>
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

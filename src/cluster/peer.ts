@@ -366,6 +366,11 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     return this.#parts.editor?.retentionProblem?.()
   }
 
+  /** Returns the cause and the remedy if an encrypted name has plaintext from a server that was apart. @internal */
+  async plaintextProblem (options: AbortOptions): Promise<string | undefined> {
+    return await this.#parts.editor?.plaintextProblem?.(options)
+  }
+
   /** True if a limit has recently kept this peer from listing a member. @internal */
   get isOverMemberLimit (): boolean {
     return this.context.monitor.isOverLimit?.() === true || this.#parts.members.isOverLimit

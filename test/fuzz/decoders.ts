@@ -667,6 +667,14 @@ const files: readonly Decoder[] = [
       maxPins: 5,
       createdAt: 1_700_000_000_000,
       expiresAt: 1_800_000_000_000
+    }, {
+      id: '1'.repeat(16),
+      hash: '0'.repeat(64),
+      owner: 'ben',
+      scopes: ['publish'],
+      maxBytes: 1_000_000,
+      requiresEncryption: true,
+      createdAt: 1_700_000_000_000
     }])],
     decodeTokens,
     encodeTokens
@@ -940,7 +948,9 @@ export const decoders: readonly Decoder[] = [
     name: 'name-record',
     errors: [],
     seeds: () =>
-      [sampleRecord, { ...sampleRecord, keepDaily: 30 }].map((record) => encoder.encode(encodeVersion(record))),
+      [{}, { keepDaily: 30 }, { recipientsHash: '0'.repeat(64), nameKey: { id: '0'.repeat(32), sealed: 'YWdl' } }].map((
+        fields
+      ) => encoder.encode(encodeVersion({ ...sampleRecord, ...fields }))),
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
   ageDecoder,

@@ -21,7 +21,7 @@ import type { Decoder } from './decoder.ts'
 
 const errors = ['DecodeError', 'InvalidValueError']
 const publish =
-  `{"name":"n","source":{"kind":"edit","remove":["a"],"move":[{"from":"d","to":"e/f"}],"restore":[{"path":"g","version":"h"}]},"options":{"keep":2,"replaces":[],"share":true}}
+  `{"name":"n","source":{"kind":"edit","remove":["a"],"move":[{"from":"d","to":"e/f"}],"restore":[{"path":"g","version":"h"}]},"options":{"keep":2,"replaces":[],"share":true,"nameKey":{"id":"0a","sealed":"YWdl"},"replacesNameKey":true}}
 {"kind":"file","path":"b","mode":420,"mtimeNs":"-15"}
 
 {"kind":"symlink","path":"c","target":"b"}

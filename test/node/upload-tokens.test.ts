@@ -139,6 +139,26 @@ it('refuses an upload token that is invalid, or that an open API would defeat', 
   expect(await admin.tokens.list()).toEqual([])
 })
 
+it('stores that a token requires encryption, and shows it to the operator and the user', async () => {
+  const { admin, as, service } = await start()
+  const create = 'token create ana --require-encryption --scope'
+  expect((await service(`${create} read`)).stderr).toContain('only a token with the scope publish')
+  expect((await service(`${create} publish,share --max-bytes 1GB`)).stderr).toContain('cannot have the scope share')
+  const tokens = [
+    (await service(`${create} publish --max-bytes 1GB`)).stdout.trim(),
+    (await admin.tokens.create({ ...grant, scopes: ['publish'], requiresEncryption: true })).token
+  ]
+  expect((await service('token ls')).stdout).toContain('max 1.0 GB | requires encryption')
+  expect(await admin.tokens.list()).toMatchObject([{ requiresEncryption: true }, { requiresEncryption: true }])
+  for (const user of tokens.map(as)) {
+    await expect(user.names.publish('users/ana/a', 'plain')).rejects.toMatchObject({
+      errorCode: 'name_encrypted',
+      message: expect.stringContaining('--encrypt-to')
+    })
+    expect(await user.account.get()).toMatchObject({ names: 0, requiresEncryption: true })
+  }
+})
+
 it("limits private links to the owner's names, and limits their number", async () => {
   const { admin, user } = await start()
   const [ana, ben] = [await user('ana'), await user('ben')]

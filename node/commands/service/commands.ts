@@ -111,7 +111,8 @@ Quotas count the owner's files in the whole cluster.`,
         expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
         namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),
         maxPins: optional('n', "maximum number of files that the token's owner can have"),
-        maxBytes: optional('size', 'quota of an upload token, such as 1GB')
+        maxBytes: optional('size', 'quota of an upload token, such as 1GB'),
+        requireEncryption: toggle('let an upload token publish only encrypted versions')
       },
       examples: [
         [
@@ -123,7 +124,10 @@ Quotas count the owner's files in the whole cluster.`,
       notes: `<name> is the owner of the token. Files that are added with the token record this name.
 
 An upload token is for an untrusted user of a web app. It can list, read, publish and remove only the names under
-users/<name>/. It needs --max-bytes, and its only other possible scope is share.`,
+users/<name>/. It needs --max-bytes, and its only other possible scope is share.
+
+With --require-encryption, the server refuses each version that is not published with --encrypt-to. The token can still
+read and remove its plaintext names, and cannot have the scope share.`,
       run: async (context) =>
         await (await import('./token.ts')).createToken(context, context.args[0] ?? '', context.flags)
     }),

@@ -23,6 +23,7 @@ export interface CreateFlags {
   readonly namePrefix?: string | undefined
   readonly maxPins?: string | undefined
   readonly maxBytes?: string | undefined
+  readonly requireEncryption?: boolean | undefined
 }
 
 const creating = 'creating a token'
@@ -41,7 +42,7 @@ function expiryOf (text: string, now: number): number {
 export async function createToken (
   context: ServiceContext,
   owner: string,
-  { scope, expires, namePrefix, maxPins, maxBytes }: CreateFlags
+  { scope, expires, namePrefix, maxPins, maxBytes, requireEncryption }: CreateFlags
 ): Promise<void> {
   const { config: { api } } = await loadConfig(context)
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
@@ -67,7 +68,8 @@ export async function createToken (
     maxPins: maxPins === undefined ? undefined : Number(maxPins),
     maxBytes: maxBytes === undefined
       ? undefined
-      : readSize(maxBytes) ?? fail(`--max-bytes ${maxBytes}: expected a size such as 1GB`)
+      : readSize(maxBytes) ?? fail(`--max-bytes ${maxBytes}: expected a size such as 1GB`),
+    requiresEncryption: requireEncryption
   }
   const problem = grantProblem(grant) ?? (isUploadToken(grant) ? whyNoUploadTokens(api) : undefined)
   if (problem !== undefined) fail(problem)
@@ -85,7 +87,7 @@ export async function createToken (
 }
 
 const line = (
-  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, expiresAt }: TokenRecord,
+  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, requiresEncryption, expiresAt }: TokenRecord,
   now: number
 ): string =>
   [
@@ -95,6 +97,7 @@ const line = (
     ...namePrefix === undefined ? [] : [`name prefix ${JSON.stringify(namePrefix)}`],
     ...maxPins === undefined ? [] : [`max ${maxPins} pins`],
     ...maxBytes === undefined ? [] : [`max ${formatBytes(maxBytes)}`],
+    ...requiresEncryption === true ? ['requires encryption'] : [],
     expiresAt === undefined ? 'never expires' : `${expiresAt <= now ? 'expired' : 'expires'} ${formatGoTime(expiresAt)}`
   ].join(' | ')
 

@@ -4,6 +4,7 @@ import { replacing } from '../../base/collections/override-methods.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Added } from '../../content/adder/adder.ts'
+import { withMark } from '../../content/versions/encryption-mark.ts'
 import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
 import type { EditOptions, PinEdit } from '../../model/pin/editing.ts'
 import { laterExpiry } from '../../model/pin/kept-options.ts'
@@ -184,7 +185,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       replicationFactorMin,
       replicationFactorMax,
       mode,
-      metadata: unshared(metadata),
+      metadata: withMark(unshared(metadata), undefined),
       origins
     }
   }

@@ -23,6 +23,8 @@ export interface Grant {
   readonly maxPins?: number | undefined
   /** The quota of an upload token, in bytes. Other tokens have none. */
   readonly maxBytes?: number | undefined
+  /** Whether an upload token can publish only encrypted versions. @default false */
+  readonly requiresEncryption?: boolean | undefined
 }
 
 /** The stored form of a token. */
@@ -60,9 +62,10 @@ export const uploadPrefix = ({ owner }: Grant): string => `${usersPrefix}${owner
 
 /** Returns the reason why no token can have these permissions, or undefined if they are valid. */
 export function grantProblem (grant: Grant): string | undefined {
-  const { owner, namePrefix, maxPins, maxBytes } = grant
+  const { owner, namePrefix, maxPins, maxBytes, requiresEncryption } = grant
   if (!isUploadToken(grant)) {
     if (maxBytes !== undefined) return 'only a token with the scope publish can have a quota in bytes'
+    if (requiresEncryption === true) return 'only a token with the scope publish can require encryption'
     return ownerForm.test(owner)
       ? undefined
       : 'the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -'
@@ -73,6 +76,9 @@ export function grantProblem (grant: Grant): string | undefined {
   }
   if (grant.scopes.some((scope) => scope !== 'publish' && scope !== 'share')) {
     return 'the scope publish can be combined only with share, because other scopes reach the files of other users'
+  }
+  if (requiresEncryption === true && grant.scopes.includes('share')) {
+    return 'a token that requires encryption cannot have the scope share, because encrypted names cannot be shared'
   }
   if (namePrefix !== undefined || maxPins !== undefined) {
     return `an upload token takes no name prefix or file limit. Its names always begin with ${uploadPrefix(grant)}`
@@ -115,7 +121,8 @@ export async function checkToken (source: TokenSource, text: string, now: number
 }
 
 const recordToJson = (
-  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, createdAt, expiresAt, hash }: TokenRecord
+  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, requiresEncryption, createdAt, expiresAt, hash }:
+    TokenRecord
 ): JsonObject => ({
   id,
   owner,
@@ -123,6 +130,7 @@ const recordToJson = (
   ...namePrefix === undefined ? {} : { name_prefix: namePrefix },
   ...maxPins === undefined ? {} : { max_pins: maxPins },
   ...maxBytes === undefined ? {} : { max_bytes: maxBytes },
+  ...requiresEncryption === true && { requires_encryption: true },
   created_at: formatGoTime(createdAt),
   ...expiresAt === undefined ? {} : { expires_at: formatGoTime(expiresAt) },
   hash
@@ -143,6 +151,10 @@ function recordFromJson (value: Json): TokenRecord {
   if (maxPins !== undefined && !(typeof maxPins === 'number' && Number.isSafeInteger(maxPins) && maxPins >= 0)) {
     throw new DecodeError('max_pins: must be a non-negative integer')
   }
+  const requiresEncryption = token['requires_encryption']
+  if (requiresEncryption !== undefined && typeof requiresEncryption !== 'boolean') {
+    throw new DecodeError('requires_encryption: must be true or false')
+  }
   const expires = token['expires_at']
   const record = {
     id,
@@ -152,6 +164,7 @@ function recordFromJson (value: Json): TokenRecord {
     namePrefix: token['name_prefix'] === undefined ? undefined : asText(token['name_prefix'], 'name_prefix'),
     maxPins,
     maxBytes: token['max_bytes'] === undefined ? undefined : asInteger(token['max_bytes'], 'max_bytes'),
+    ...requiresEncryption === true && { requiresEncryption },
     createdAt: parseGoTime(asText(token['created_at'], 'created_at')),
     expiresAt: expires === undefined ? undefined : parseGoTime(asText(expires, 'expires_at'))
   }

@@ -141,6 +141,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
           changeRecipients: options.changeRecipients,
           nameKey: options.nameKey,
           replacesNameKey: options.replacesNameKey,
+          requiresEncryption: grant.requiresEncryption,
           keep: 1,
           // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an
           // ordinary token with the same owner. The two cannot collide, because a token's owner never contains a slash.

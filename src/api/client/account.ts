@@ -20,6 +20,8 @@ export interface Account {
   readonly bytes: number
   /** The quota of this token. */
   readonly maxBytes: number
+  /** True if this token can publish only encrypted versions. */
+  readonly requiresEncryption?: boolean | undefined
   /** The uploads to this server since midnight UTC, including failed ones. `resetsAt` is in Unix ms. */
   readonly today: {
     readonly uploads: number,

@@ -14,6 +14,8 @@ export interface TokenRequest {
   readonly scopes: readonly Scope[]
   /** The quota in bytes. It is required for an upload token, and refused for any other. */
   readonly maxBytes?: number | undefined
+  /** Whether an upload token can publish only encrypted versions. Servers up to 0.7.0 refuse it. @default false */
+  readonly requiresEncryption?: boolean | undefined
   /** The lifetime, such as `12h`. @default the lifetime of the caller's credentials */
   readonly expires?: string | undefined
 }

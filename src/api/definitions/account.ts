@@ -1,5 +1,5 @@
 /** Routes with which the user of an upload token sees their own usage, and whether their files are safe. */
-import { choice, cid, int64, integer, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
+import { boolean, choice, cid, int64, integer, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
 import { fileStates } from '../../features/repair/reconciler/assessment.ts'
 import { define, route } from './definition.ts'
 
@@ -14,6 +14,7 @@ export const accountApi = define({
       versions: integer,
       bytes: int64.about('the bytes that count against the quota. Each version counts at its full size'),
       maxBytes: int64.about('the quota of this token'),
+      requiresEncryption: optional(boolean).about('true if this token can publish only encrypted versions'),
       today: struct({
         uploads: integer,
         maxUploads: integer,

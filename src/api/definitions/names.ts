@@ -47,7 +47,9 @@ const encryption = {
   'name-key': optional(nameKey).about(
     'declares that the paths and link targets are encrypted with this key, as `ID.SEALED`'
   ),
-  'replaces-name-key': flag.about('let a whole upload replace the key for the file names')
+  'replaces-name-key': flag.about(
+    'let a whole upload replace the key for the file names. With `change-recipients`, it may have none'
+  )
 }
 
 export const namesApi = define({

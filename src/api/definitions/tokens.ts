@@ -1,12 +1,13 @@
 /** Routes for the API tokens of a server. */
-import { choice, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
+import { boolean, choice, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
 import { scopes } from '../auth/scopes.ts'
 import { define, route } from './definition.ts'
 
 const grant = {
   owner: text,
   scopes: listOf(choice(scopes)),
-  maxBytes: optional(integer).about('the quota of an upload token, which has the scope `publish`')
+  maxBytes: optional(integer).about('the quota of an upload token, which has the scope `publish`'),
+  requiresEncryption: optional(boolean).about('true if an upload token can publish only encrypted versions')
 }
 const token = {
   id: text,

@@ -63,7 +63,8 @@ async function* withoutCause<T> (lines: AsyncIterable<T>): AsyncGenerator<T> {
 export const accountRoutes = (components: AccountComponents, inventory: Inventory): readonly RestRoute[] => [
   handle(accountApi.account, async ({ request: { signal } }, _, grant) => {
     const quota = uploadQuota(grant)
-    return { owner: grant.owner, ...quota, ...await accountOf(components, quota, { signal }) }
+    const { owner, requiresEncryption } = grant
+    return { owner, requiresEncryption, ...quota, ...await accountOf(components, quota, { signal }) }
   }, uploadGrant),
   handle(accountApi.accountFiles, async (context, { name, version }) => {
     // The names of the request's cluster are limited to those of the token.

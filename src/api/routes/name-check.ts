@@ -19,6 +19,7 @@ export const nameCheckRoute = (namesOf: (context: RouteContext) => Names): RestR
       changeRecipients: input['change-recipients'],
       nameKey: input['name-key'],
       replacesNameKey: input['replaces-name-key'],
-      share: input.share
+      share: input.share,
+      requiresEncryption: grant?.requiresEncryption
     })
   }, namesOf)

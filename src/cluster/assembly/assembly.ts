@@ -50,10 +50,12 @@ import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
 import type { Reachability } from '../members/reachability.ts'
 import { SilenceWatch } from '../members/silence.ts'
+import { markFinder } from '../pins/content-marks.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
 import { MetricsWait } from '../pins/metrics-wait.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
+import { withRemovalGuard } from '../pins/removal-guard.ts'
 import { ReplicatedWithdrawals } from '../pins/replicated-withdrawals.ts'
 import { ClusterScale } from '../scale.ts'
 import { StatusService } from '../status/status.ts'
@@ -332,7 +334,8 @@ function createContext (
   const versions = new VersionIndex(() => made.used?.isFull === false)
   const hooks = versions.observe(peerHooks)
   const create = (given: PinsetHooks): Consensus => {
-    const createWith = (each: PinsetHooks): Consensus => components.consensus({ monitor: allMetrics, hooks: each })
+    const createWith = (each: PinsetHooks): Consensus =>
+      withRemovalGuard(components.consensus({ monitor: allMetrics, hooks: each }))
     // A tab receives no lifts unless it asks for them, so it could take a public pin for a private one.
     if (!isTab) return (made.server = withdrawnConsensus(records, given, createWith)).consensus
     const crdt = createWith(given)
@@ -423,6 +426,7 @@ function createContext (
     identity,
     freshness,
     lookup,
+    markOf: markFinder(consensus.log.saved ?? consensus.log.pinset, versions),
     withdrawals,
     scale,
     lag: () => freshness.lag,

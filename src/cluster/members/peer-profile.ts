@@ -36,6 +36,12 @@ export const profileOf = (monitor: Pick<Monitor, 'latestPing'>, peer: PeerId): P
 export const isTab = (monitor: Pick<Monitor, 'latestPing'>, peer: PeerId): boolean =>
   profileOf(monitor, peer).kind === 'tab'
 
+/** Returns whether a peer supports hidden file names, or undefined if it has sent no ping. */
+export function supportsHiddenNames (monitor: Pick<Monitor, 'latestPing'>, peer: PeerId): boolean | undefined {
+  const ping = monitor.latestPing(peer)
+  return ping && ping.traits?.includes('hides') === true
+}
+
 /** Returns the peers whose ping is valid, including this one. */
 export const onlinePeers = (monitor: Pick<Monitor, 'latestValid'>): readonly PeerId[] =>
   monitor.latestValid('ping').map(({ peer }) => peer)

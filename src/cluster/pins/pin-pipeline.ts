@@ -13,6 +13,7 @@ import {
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { AddedPinOptions, PinCallOptions } from '../../content/adder/adder.ts'
 import type { ChoosePeers } from '../../content/adder/components.ts'
+import { type EncryptionMark, markInMetadata, withMark } from '../../content/versions/encryption-mark.ts'
 import { recordKey } from '../../content/versions/syntax.ts'
 import { guardVersion, refusePlaintextHead, versionRefusal } from '../../content/versions/version-guard.ts'
 import type { ResolveOptions } from '../../model/blocks/connector.ts'
@@ -40,11 +41,13 @@ import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
 import { type PipelineRequest, TabPlacement, type TabPlacementComponents } from './tab-placement.ts'
 
-interface Components
-  extends
-    AllocationComponents,
-    TabPlacementComponents,
-    Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup' | 'withdrawals'>
+interface Components extends
+  AllocationComponents,
+  TabPlacementComponents,
+  Pick<
+    PeerContext,
+    'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup' | 'markOf' | 'withdrawals'
+  >
 {
   readonly replicas: RepeatedAddComponents['replicas']
   readonly reachability: Pick<Reachability, 'knownReachability' | 'contact'>
@@ -99,10 +102,11 @@ export class PinPipeline {
   async pinPath (path: string, options?: Partial<PinOptions>, abort: PinCallOptions = {}): Promise<Pin> {
     const external = await this.#components.isExternal?.(path, 'pin', abort)
     const cid = await this.#resolve(path, { ...abort, external })
-    return await (external === true ? this.pin(cid, options, abort) : this.#pin(pinWith(cid, options), abort))
+    return await (external === true ? this.pin(cid, options, abort) : this.#pin(pinWith(cid, options), abort, path))
   }
 
-  async #pin (pin: Pin, abort: PinCallOptions): Promise<Pin> {
+  async #pin (given: Pin, abort: PinCallOptions, path?: string): Promise<Pin> {
+    const pin = withDefaultMark(given, await this.#components.markOf(given.cid, path, abort))
     if (pin.pinUpdate === undefined || pin.pinUpdate.equals(pin.cid)) return await this.submit(pin, abort)
     return await this.#update(pin, pin.pinUpdate, abort)
   }
@@ -153,7 +157,8 @@ export class PinPipeline {
     { merged, existing, defaults }: Submission,
     { isPublished, checkReplaced, signal }: AddedPinOptions
   ): Promise<Pin> {
-    const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
+    const wanted = withDefaultMark(merged, existing && markInMetadata(existing.metadata))
+    const marked = existing?.external === true ? { ...wanted, external: true } : withoutExternalEntry(wanted)
     const pin = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing, defaults)
     if (existing !== undefined) checkReplaced?.(pin, existing)
     // A direct pin of a version becomes part of its name once it is recursive.
@@ -306,18 +311,20 @@ export class PinPipeline {
     const existing = await this.#existing(from, 'add', abort)
     if (existing.type !== 'pin') throw invalidPin('this pin type cannot be updated')
     if (recordKey in existing.metadata) throw versionRefusal()
+    const replaced = await log.pinset.get(requested.cid, abort)
+    // The encryption mark describes the content, so the copy does not take that of the old pin.
+    const mark = markInMetadata(requested.metadata) ?? markInMetadata(replaced?.metadata ?? null)
     const now = clock.now()
     const copy: Pin = {
       ...existing,
       cid: requested.cid,
       external: requested.external,
-      metadata: unshared(existing.metadata),
+      metadata: withMark(unshared(existing.metadata), mark),
       pinUpdate: from,
       timestamp: now,
       name: requested.name === '' ? existing.name : requested.name,
       expireAt: requested.expireAt !== undefined && requested.expireAt > now ? requested.expireAt : existing.expireAt
     }
-    const replaced = await log.pinset.get(copy.cid, abort)
     const pin = guardVersion(copy, replaced)
     if (replaced !== undefined) checkReplaced?.(pin, replaced)
     await this.#components.withdrawals.byUser(replaced, pin, async () => await log.put(pin, abort), abort)
@@ -431,6 +438,12 @@ function sharing (pin: Pin, existing: Pin | undefined): Pin {
   const allocations = isEverywhere(existing) ? existing.allocations : union(existing.allocations, pin.allocations)
   return { ...pin, replicationFactorMin, replicationFactorMax, allocations }
 }
+
+/** Gives a pin an encryption mark, unless it has its own. A version has that in its record. */
+const withDefaultMark = (pin: Pin, mark: EncryptionMark | undefined): Pin =>
+  mark === undefined || recordKey in pin.metadata || markInMetadata(pin.metadata) !== undefined
+    ? pin
+    : { ...pin, metadata: withMark(pin.metadata, mark) }
 
 /** Placeholder CID for content that is still being added. */
 const unknownCid = CID.parse('bafkqaaa')

@@ -255,7 +255,7 @@ export class MetricsPublisher {
       partial: this.#components.options.tracker?.share !== undefined,
       position: this.verifies ? positionOf(consensus) : undefined,
       ipns: this.#components.options.ipnsAddresses(),
-      traits: options.lightPeer === undefined ? ['withdraws', ...options.traits() ?? []] : undefined,
+      traits: options.lightPeer === undefined ? ['withdraws', 'hides', ...options.traits() ?? []] : undefined,
       lag: lag?.state,
       lagCause: lag?.cause
     }

@@ -16,14 +16,22 @@ export function markIn ({ recipientsHash, nameKey }: Readonly<Record<string, unk
   return isNameKey(nameKey) ? { recipientsHash, nameKey: { id: nameKey.id, sealed: nameKey.sealed } } : undefined
 }
 
+type Metadata = Readonly<Record<string, string>>
+
 /** Returns the metadata of a pin whose content is taken from encrypted content. */
-export const markMetadata = ({ recipientsHash, nameKey }: EncryptionMark): Readonly<Record<string, string>> => ({
+export const markMetadata = ({ recipientsHash, nameKey }: EncryptionMark): Metadata => ({
   [hashKey]: recipientsHash,
   ...nameKey && { [idKey]: nameKey.id, [sealedKey]: nameKey.sealed }
 })
 
+/** Returns the metadata with this mark in place of its own. */
+export const withMark = (metadata: Metadata, mark: EncryptionMark | undefined): Metadata => ({
+  ...Object.fromEntries(Object.entries(metadata).filter(([key]) => ![hashKey, idKey, sealedKey].includes(key))),
+  ...mark && markMetadata(mark)
+})
+
 /** Returns the mark of a pin that is not a version. */
-export const markInMetadata = (metadata: Readonly<Record<string, string>> | null): EncryptionMark | undefined =>
+export const markInMetadata = (metadata: Metadata | null): EncryptionMark | undefined =>
   markIn({
     recipientsHash: metadata?.[hashKey],
     nameKey: metadata?.[idKey] === undefined ? undefined : { id: metadata[idKey], sealed: metadata[sealedKey] }

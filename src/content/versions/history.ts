@@ -28,13 +28,23 @@ export const recordedKeepFor = ({ keepFor, keepDaily, keepMonthly }: RetentionSe
 export const newestFirst = (one: NameVersion, other: NameVersion): number =>
   other.number - one.number || Number(other.cid > one.cid) - Number(other.cid < one.cid)
 
+export const isPlaintext = ({ recipientsHash }: Pick<VersionRecord, 'recipientsHash'>): boolean =>
+  recipientsHash === undefined
+
+/** Puts the current version of a name first: the newest encrypted one, or else the newest one. */
+export const currentFirst = (one: NameVersion, other: NameVersion): number =>
+  Number(isPlaintext(one)) - Number(isPlaintext(other)) || newestFirst(one, other)
+
+/** A server writes plaintext only if it knows no encrypted version, so plaintext never replaces one. */
 export const replaces = (version: VersionRecord, other: VersionRecord): boolean =>
   reaches(version.seen, other.author, other.number) && !isUnrelated(version, markOf(other))
+  && (isPlaintext(other) || !isPlaintext(version))
 
 /** Builds the state of a name from its versions, which may be in any order. Returns undefined if there are none. */
 export function stateOf (unordered: readonly NameVersion[]): NameState | undefined {
   const versions = unordered.toSorted(newestFirst)
   const [current, ...conflicts] = versions.filter((version) => !versions.some((other) => replaces(other, version)))
+    .sort(currentFirst)
   return current && { name: current.name, current, conflicts, versions }
 }
 
@@ -90,7 +100,7 @@ export function successorOf (
 ): Pick<VersionRecord, 'number' | 'time' | 'seen'> {
   const versions = state?.versions ?? []
   const time = Math.max(0, Math.floor(now))
-  const number = Math.max(time, (state?.current.number ?? 0) + 1, lastNumber + 1)
+  const number = Math.max(time, (versions[0]?.number ?? 0) + 1, lastNumber + 1)
   return {
     number,
     time: time === number ? undefined : time,

@@ -112,7 +112,7 @@ export interface UnsharedVersion extends NameVersion {
 export interface NameHeads {
   readonly name: string
   readonly current: NameVersion
-  /** The versions that were published concurrently with the current one, newest first. */
+  /** The versions that were published concurrently with the current one, newest first. Plaintext ones follow the others. */
   readonly conflicts: readonly NameVersion[]
 }
 
@@ -245,11 +245,15 @@ export interface PublishOptions extends AbortOptions {
   readonly changeRecipients?: boolean | undefined
   /**
    * Declares that all paths and link targets in the request are encrypted with this key. It is required to change the
-   * paths of a name that has one, and must then have the same ID. `changeRecipients` allows another key, or none.
+   * paths of a name that has one, and must then have the same ID. `changeRecipients` allows another key.
    * @default the file names are visible
    */
   readonly nameKey?: NameKey | undefined
-  /** Allows a `folder` or a `file` to replace the `nameKey` of a name that has one. @default false */
+  /**
+   * Allows a `folder` or a `file` to replace the `nameKey` of a name that has one. Together with `changeRecipients`, it
+   * allows visible file names in such a name.
+   * @default false
+   */
   readonly replacesNameKey?: boolean | undefined
   /** The most bytes to read from a `path` source. @default unlimited */
   readonly maxSize?: number | undefined
@@ -272,6 +276,8 @@ export interface PublishRestrictions {
   readonly onLowerRetention?: (() => void) | undefined
   /** Called with the path of each entry of the resulting folder, and '' for the folder. Throw to refuse the request. */
   readonly onPath?: ((path: string) => void) | undefined
+  /** Refuses a version that is not encrypted. @default false */
+  readonly requiresEncryption?: boolean | undefined
   /** A quota for all names that start with `prefix`. It limits their versions' total size and their daily uploads. */
   readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
 }

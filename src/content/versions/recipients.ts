@@ -2,13 +2,15 @@
 import { CodedError, type ErrorCode, errorCodeOf } from '../../base/error-codes.ts'
 import { namesHidden } from '../encryption/hidden-names.ts'
 import { headsOf } from './history.ts'
-import type { NameHeads, NameSource, NameVersion, PublishOptions } from './names.ts'
+import type { NameHeads, NameSource, NameVersion, PublishOptions, PublishRestrictions } from './names.ts'
 import { sitePrefix } from './syntax.ts'
 
 type Heads = ReadonlyArray<Pick<NameVersion, 'recipientsHash' | 'nameKey' | 'shared'>>
 
 export interface NameWrite
-  extends Pick<PublishOptions, 'recipientsHash' | 'changeRecipients' | 'nameKey' | 'replacesNameKey' | 'share'>
+  extends
+    Pick<PublishOptions, 'recipientsHash' | 'changeRecipients' | 'nameKey' | 'replacesNameKey' | 'share'>,
+    Pick<PublishRestrictions, 'requiresEncryption'>
 {
   /** `rollback` publishes the content of one of the name's own versions again. */
   readonly kind: NameSource['kind'] | 'rollback'
@@ -66,15 +68,25 @@ function otherNameKeyRefusal (name: string, heads: Heads, { kind, nameKey }: Nam
   return refusal(name, problem, 'recipients_differ')
 }
 
-/** Throws unless the files of `write` may go into a version that replaces these heads. The current one is first. */
+/** Throws unless the files of `write` may go into a version that replaces these heads. */
 export function checkRecipients (name: string, heads: Heads, write: NameWrite): void {
   const { kind, recipientsHash } = write
   const hashes = recipientsHashesOf(heads)
   const isPublic = write.share === true || name.startsWith(sitePrefix)
-  if (recipientsHash === undefined && hashes.length === 0) return
+  if (recipientsHash === undefined && hashes.length === 0) {
+    if (write.requiresEncryption !== true) return
+    const remedy = heads.length === 0 ? '--encrypt-to' : '--encrypt-to and --change-recipients'
+    throw refusal(
+      name,
+      `must be encrypted, because this token accepts no plaintext. Publish with ${remedy}`,
+      'name_encrypted'
+    )
+  }
   if (isPublic) throw sharingRefusal(name)
   const isWhole = kind === 'folder' || kind === 'file'
-  const isKeyless = write.nameKey === undefined && kind !== 'rollback' && !(isWhole && write.changeRecipients === true)
+  // Clients up to 0.7.0 send `changeRecipients` too, without knowing that they would reveal the names.
+  const revealsNames = isWhole && write.changeRecipients === true && write.replacesNameKey === true
+  const isKeyless = write.nameKey === undefined && kind !== 'rollback' && !revealsNames
   if (isKeyless && heads.some(({ nameKey }) => nameKey !== undefined)) {
     throw namesHidden(name, 'Changing them needs their key, and pinswarm 0.8.0 or later')
   }
@@ -117,13 +129,6 @@ export function checkRecipients (name: string, heads: Heads, write: NameWrite): 
       name,
       'has conflicting versions with different recipients. Choose one with "name rollback"',
       'recipients_differ'
-    )
-  }
-  if (kind === 'edit' && heads[0]?.recipientsHash === undefined) {
-    throw refusal(
-      name,
-      'is encrypted, but a conflicting plaintext version is current. Choose the encrypted one with "name rollback"',
-      'edit_refused'
     )
   }
 }

@@ -20,7 +20,7 @@ export interface LocalSource {
 
 /** Returns the checks that every server runs. `diskProblems` lists the disk faults of a store that still works. */
 export function localSources (
-  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges' | 'retentionProblem' | 'isOverMemberLimit'>,
+  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges' | 'retentionProblem' | 'plaintextProblem' | 'isOverMemberLimit'>,
   diskProblems: () => readonly string[] = () => []
 ): readonly LocalSource[] {
   const { self, options, connector, freshness } = peer.context
@@ -42,6 +42,7 @@ export function localSources (
     { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
     { name: 'member_limit', find: () => peer.isOverMemberLimit ? memberLimit() : undefined },
     { name: 'pinset_lost', find: () => freshness.is('lost') ? pinsetLoss() : undefined },
+    { name: 'plaintext', find: async (abort) => await peer.plaintextProblem(abort) },
     { name: 'retention', find: () => peer.retentionProblem },
     { name: 'untrusted', find: () => peer.ignoredChanges }
   ]

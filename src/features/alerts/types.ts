@@ -37,6 +37,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `pinset_lost`: this peer's pinset has lost changes that no other server has supplied.
  * - `shared_node`: two servers use the same IPFS node.
  * - `retention`: this peer could not remove old versions for a day.
+ * - `plaintext`: an encrypted name has plaintext versions from a server that was apart.
  * - `member_limit`: this peer ignores some machines, because there are too many or their metrics are too large.
  * - `ipns`: this peer cannot publish an IPNS record, or a record that it keeps will expire.
  * - `job`: a job of this peer is overdue.
@@ -66,7 +67,8 @@ export const alertNames = [
   'member_limit',
   'ipns',
   'job',
-  'job_silent'
+  'job_silent',
+  'plaintext'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -4,7 +4,8 @@
  */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
-import { headsOf, keepEverything, newestFirst, settingsOf, stateOf } from '../../content/versions/history.ts'
+import { markIn, withMark } from '../../content/versions/encryption-mark.ts'
+import { currentFirst, headsOf, keepEverything, settingsOf, stateOf } from '../../content/versions/history.ts'
 import type { NameState, NameVersion } from '../../content/versions/names.ts'
 import { isEncrypted } from '../../content/versions/recipients.ts'
 import { hasUnknownFormat, versionOf } from '../../content/versions/record.ts'
@@ -27,13 +28,13 @@ const versionsIn = (pins: readonly Pin[]): NameVersion[] => pins.flatMap((pin) =
 export const isNameVersion = (pin: Pin): boolean => storedVersion(pin) !== undefined || hasUnknownFormat(pin)
 
 /**
- * Sorts the versions of one name from newest to oldest, so that the name has the right current version even if the
- * restore is interrupted.
+ * Sorts the versions of one name from the current one to the oldest, so that the name has the right current version even
+ * if the restore is interrupted.
  */
 export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFile[] =>
   files.map((file) => ({ file, version: storedVersion(file.pin) }))
     .sort(({ version: one }, { version: other }) =>
-      one && other ? newestFirst(one, other) : Number(!other) - Number(!one)
+      one && other ? currentFirst(one, other) : Number(!other) - Number(!one)
     )
     .map(({ file }) => file)
 
@@ -137,7 +138,8 @@ export class NameRestore {
       return 'skipped'
     }
     const name = `${version.name}@${versionId(version)}`
-    const outcome = await restore({ pin: { ...pin, cid: CID.parse(version.content), name, metadata: {} }, parts: [] })
+    const metadata = withMark({}, markIn({ ...version }))
+    const outcome = await restore({ pin: { ...pin, cid: CID.parse(version.content), name, metadata }, parts: [] })
     this.#separate.push(version)
     return outcome
   }

@@ -5,6 +5,7 @@ import { timingFor } from '../../cluster/holders/timing.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
 import { maxLostPaths } from '../../network/rpc/method-schemas.ts'
 import { ImportPlacement } from '../publishing/import-placement.ts'
+import { PlaintextWatch } from '../publishing/plaintext-watch.ts'
 import { VersionPruner } from '../publishing/pruner.ts'
 import { nameHandlers } from '../publishing/rpc-handlers.ts'
 import { nameService } from '../publishing/service.ts'
@@ -44,6 +45,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const components = { ...peer, removals }
   const journal = unpinJournal(components)
   const pruner = new VersionPruner(peer, keepsVersion)
+  const plaintext = new PlaintextWatch(peer.consensus.log.pinset)
   const quotas = new UploadQuotas(peer)
   const makeRoom = pruner.makeRoom.bind(pruner)
   const names = upload && nameService({ ...peer, upload, makeRoom }, quotas, completeUnshare)
@@ -63,7 +65,11 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
         async (abort) => await quotas.expire(abort)
       )
       const { scan } = timingFor(peer.options.replicationGracePeriod)
-      tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
+      tasks.repeat(
+        'removing old versions',
+        scan,
+        async (abort) => await pruner.run(abort, plaintext.visit.bind(plaintext))
+      )
       const sweeper = new MarkSweeper(peer)
       tasks.repeat('removing voided share marks', sweepInterval, async (abort) => await sweeper.run(abort))
       await journal.start()
@@ -77,6 +83,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
       removals.add(pin)
     },
     retentionProblem: () => pruner.problem(),
+    plaintextProblem: async (abort) => await plaintext.problem(abort),
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),

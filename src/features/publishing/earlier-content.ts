@@ -25,6 +25,8 @@ export interface NewVersion {
   readonly isShared: boolean
   /** The result of `keysOf`. */
   readonly keys: string | undefined
+  /** Throws if a path should be hidden, but is not. Errors repeat only the paths that pass. */
+  readonly requireHidden: (path: string) => void
   readonly put: PutBlock
   readonly signal: AbortSignal
   /** Returns a reader for the blocks of a version. */
@@ -51,6 +53,7 @@ export class EarlierContent {
 
   /** The blocks are sent again, because the holders may have changed, and retention may remove that version. */
   async restore ({ path: given, version: cid }: PathRestore): Promise<void> {
+    this.#next.requireHidden(given)
     const [{ name, state, keys }, path] = [this.#next, innerPath(given)]
     const version = state?.versions.find((each) => each.cid === cid)
     if (version === undefined) throw nameNotFound(name, cid)
@@ -81,6 +84,7 @@ export class EarlierContent {
       if (list[0] !== '{'.charCodeAt(0)) throw invalidPath('the file name must not be empty')
       allowance -= list.length
       const { remove = [], keep = [] } = correctionJson.decode(parseJson(nameOfBytes(list)), 'correction', true)
+      for (const path of [...remove, ...keep]) this.#next.requireHidden(path)
       for (const path of remove) await this.#next.folder.remove(path)
       for (const path of keep) await this.#keep(innerPath(path))
     }

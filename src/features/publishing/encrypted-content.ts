@@ -10,8 +10,9 @@ import { looksHidden, type NameKey, namesHidden } from '../../content/encryption
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import type { EncryptionMark } from '../../content/versions/encryption-mark.ts'
 import { headsOf } from '../../content/versions/history.ts'
-import type { NameSource, NameState, PublishOptions } from '../../content/versions/names.ts'
+import type { NameSource, NameState, PublishOptions, PublishRestrictions } from '../../content/versions/names.ts'
 import {
   checkRecipients,
   isEncrypted,
@@ -22,6 +23,9 @@ import {
   recipientsHashesOf
 } from '../../content/versions/recipients.ts'
 import { invalidRequest } from './sources.ts'
+
+type Keys = Pick<NameWrite, 'recipientsHash' | 'nameKey'>
+type Request = PublishOptions & Pick<PublishRestrictions, 'requiresEncryption'> & { readonly name: string }
 
 const header = new TextEncoder().encode(ageHeader)
 
@@ -46,30 +50,34 @@ async function* withHeader (content: AsyncIterable<Uint8Array>, path: string): A
 
 export class EncryptedContentCheck {
   readonly #components: Pick<PeerContext, 'admission'>
-  readonly #request: PublishOptions & { readonly name: string }
+  readonly #request: Request
   readonly #base: NameState | undefined
   #write: NameWrite
 
   /** `base` is the state of the name when the request began. */
   constructor (
     components: Pick<PeerContext, 'admission'>,
-    request: PublishOptions & { readonly name: string },
+    request: Request,
     base: NameState | undefined,
     kind: NameSource['kind']
   ) {
-    const { changeRecipients, replacesNameKey, share } = request
+    const { changeRecipients, replacesNameKey, share, requiresEncryption } = request
     const inherited = kind === 'edit' ? recipientsHashesOf(headsOf(base))[0] : undefined
     this.#components = components
     this.#request = request
     this.#base = base
     const recipientsHash = request.recipientsHash ?? inherited
-    const keys = keysOf({ recipientsHash, nameKey: request.nameKey })
-    // A writer cannot replace the sealed form of a key, from which other computers get it.
-    const nameKey = request.nameKey && (headsOf(base).find((head) => keysOf(head) === keys) ?? request).nameKey
-    if (nameKey !== undefined && recipientsHash === undefined) {
+    if (request.nameKey !== undefined && recipientsHash === undefined) {
       throw invalidRequest('name-key', 'requires recipients-hash')
     }
-    this.#write = { kind, changeRecipients, replacesNameKey, share, recipientsHash, nameKey }
+    const keys = this.#asStored({ recipientsHash, nameKey: request.nameKey })
+    this.#write = { kind, changeRecipients, replacesNameKey, share, requiresEncryption, ...keys }
+  }
+
+  /** A writer cannot replace the sealed form of a key, from which other computers get it. */
+  #asStored (keys: Keys): Keys {
+    const { recipientsHash, nameKey } = headsOf(this.#base).find((head) => keysOf(head) === keysOf(keys)) ?? keys
+    return { recipientsHash, nameKey }
   }
 
   /** The hash that the new version gets. It is undefined if the version is not encrypted. */
@@ -82,9 +90,13 @@ export class EncryptedContentCheck {
     return this.#write.nameKey
   }
 
-  /** Throws if a path or the target of a link should be hidden, but is not. The error does not repeat it. */
-  requireHidden (text: string): void {
-    if (this.nameKey === undefined || text.split('/').every((part) => part === '' || looksHidden(part))) return
+  /** Throws if a path should be hidden, but is not. The error does not repeat it. */
+  requireHidden (path: string): void {
+    this.#requireHidden(path.split('/').filter((segment) => segment !== '' && segment !== '.'))
+  }
+
+  #requireHidden (texts: readonly string[]): void {
+    if (this.nameKey === undefined || texts.every(looksHidden)) return
     throw namesHidden(this.#request.name, 'Encrypt each path and link target with their key')
   }
 
@@ -93,15 +105,20 @@ export class EncryptedContentCheck {
     const { name, signal } = this.#request
     checkRecipients(name, headsOf(state), this.#write)
     if (this.recipientsHash === undefined) return
-    const objection = await this.#components.admission?.()?.encryptionObjection?.({ signal })
+    const objection = await this.#components.admission?.()?.encryptionObjection?.({
+      signal,
+      hidesNames: this.nameKey !== undefined
+    })
     if (objection !== undefined) throw new CodedError(objection, { errorCode: 'encryption_unsupported' })
   }
 
   /** Checks the entries of an upload, each before any of its content is stored. */
   async *entries (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
-    for await (const entry of entries) {
-      if (this.#write.kind !== 'file') this.requireHidden(entry.path)
-      if (entry.kind === 'symlink') this.requireHidden(entry.target)
+    for await (const given of entries) {
+      // The name of a single file is not stored, and an error must not repeat it.
+      const entry = this.#write.kind === 'file' && this.nameKey !== undefined ? { ...given, path: '' } : given
+      this.requireHidden(entry.path)
+      if (entry.kind === 'symlink') this.#requireHidden([entry.target])
       if (entry.kind !== 'file') yield entry
       else if (this.#request.recipientsHash === undefined) throw plaintextRefusal(this.#request.name)
       else yield { ...entry, content: withHeader(entry.content, entry.path), whole: undefined }
@@ -116,8 +133,16 @@ export class EncryptedContentCheck {
     })
   }
 
-  /** Checks content that the cluster already stores. That of one of the name's versions keeps its recipients. */
-  async stored (cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<void> {
+  /**
+   * Checks content that the cluster already stores. That of one of the name's versions keeps its keys, and any other
+   * gets those of its `source`.
+   */
+  async stored (
+    cid: CID,
+    source: EncryptionMark | undefined,
+    blockGet: BlockGet,
+    options: AbortOptions
+  ): Promise<void> {
     const { name, recipientsHash: declared } = this.#request
     const same = this.#base?.versions.filter(({ content }) => content === cid.toString()) ?? []
     const [marks, wanted] = [recipientsHashesOf(same), declared ?? recipientsHashesOf(headsOf(this.#base))[0]]
@@ -126,12 +151,21 @@ export class EncryptedContentCheck {
     const isRollback = same.length > 0 && (mark !== undefined || declared === undefined)
     const { nameKey } = same.find(({ recipientsHash }) => recipientsHash === mark) ?? {}
     if (isRollback) this.#write = { ...this.#write, kind: 'rollback', recipientsHash: mark, nameKey }
+    else if (source !== undefined) {
+      if (source.recipientsHash !== (declared ?? source.recipientsHash)) {
+        throw new CodedError('that content is encrypted to other recipients. Publish it without recipients', {
+          errorCode: 'recipients_differ'
+        })
+      }
+      this.#write = { ...this.#write, ...this.#asStored(source) }
+    }
     await this.require(this.#base)
-    if (isRollback || declared === undefined) return
+    // Anyone who may pin can write a mark, so it proves nothing about the files.
+    if (isRollback || this.recipientsHash === undefined) return
     for await (const entry of pathsBelow({ path: '', cid }, blockGet, options)) {
       this.requireHidden(entry.path)
       const node = await readContent(entry.cid.toString(), blockGet, options)
-      if (node.kind === 'symlink') this.requireHidden(node.target)
+      if (node.kind === 'symlink') this.#requireHidden([node.target])
       if (node.kind !== 'file') continue
       const start = node.content({ offset: 0n, length: BigInt(Math.min(Number(node.size), header.length + 1)) })
       for await (const _ of withHeader(start, entry.path));

@@ -97,7 +97,8 @@ export class VersionPruner {
     if (this.#replacedAt.size > 0) this.#replacedAt.delete(cid.toString())
   }
 
-  async run (abort: AbortOptions): Promise<void> {
+  /** Calls `visit` with each name, so that other checks need no scan of their own. */
+  async run (abort: AbortOptions, visit?: (state: NameState) => void): Promise<void> {
     const { options, consensus, freshness, clock, log } = this.#components
     if (options.followerMode || consensus.trust.includesSelf?.() === false || freshness.is('lost')) {
       return this.#blocked.clear()
@@ -105,6 +106,7 @@ export class VersionPruner {
     await this.#jumps.check()
     const due = new Set<string>()
     for await (const state of readNames(consensus.log.pinset, abort)) {
+      visit?.(state)
       if (this.#expendable(state).length > 0) due.add(state.name)
     }
     this.#blocked = new Map([...this.#blocked].filter(([name]) => due.has(name)))

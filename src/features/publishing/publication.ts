@@ -124,6 +124,7 @@ export class Publication {
       folder,
       isShared: share === true,
       keys: keysOf(encryption),
+      requireHidden: (path) => encryption.requireHidden(path),
       put: this.#put,
       signal,
       readerOf: (version) => blockReader(this.#components, version),
@@ -171,7 +172,7 @@ export class Publication {
     this.#isPath = true
     request.encryption.path(path)
     const { cid, blockGet } = await openPath(this.#components, path, request)
-    await request.encryption.stored(cid, blockGet, { signal })
+    await request.encryption.stored(cid, await this.#components.markOf(cid, path, { signal }), blockGet, { signal })
     // Skip the transfer only if the current version has the same content. An older version with that content is not
     // enough, because retention may remove it and its blocks.
     this.#reliesOnBase = base?.state.current.content === cid.toString()

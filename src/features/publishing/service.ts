@@ -11,7 +11,7 @@ import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { catchUp, requireWriter } from '../../cluster/pins/bulk.ts'
 import { targetsOfVersion } from '../../cluster/withdrawals/withdrawals.ts'
 import type { VersionMark } from '../../content/versions/ancestry.ts'
-import { stateOf } from '../../content/versions/history.ts'
+import { currentFirst } from '../../content/versions/history.ts'
 import type {
   Names,
   NameSource,
@@ -22,7 +22,6 @@ import type {
 } from '../../content/versions/names.ts'
 import { nameNotFound } from '../../content/versions/names.ts'
 import { nameReader } from '../../content/versions/reader.ts'
-import { isEncrypted } from '../../content/versions/recipients.ts'
 import { parseName, versionPrefix } from '../../content/versions/syntax.ts'
 import { EncryptedContentCheck } from './encrypted-content.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
@@ -204,22 +203,14 @@ export function nameService (
     remove: async (name, { version, isLimited, signal } = {}) =>
       await locked(parseName(name), 'remove', { signal }, async (state) => {
         if (state === undefined) throw nameNotFound(name)
-        const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
+        const removed = state.versions.filter(({ cid }) => version === undefined || cid === version)
+          .sort(currentFirst).reverse()
         if (removed.length === 0) throw nameNotFound(name, version)
-        const rest = stateOf(state.versions.filter((each) => !removed.includes(each)))
-        if (isEncrypted(state) && rest !== undefined && !isEncrypted(rest)) {
-          throw new PinRefusedError(
-            `without that version, ${
-              JSON.stringify(name)
-            } would no longer be encrypted. Publish another encrypted version first, or remove the whole name`,
-            { errorCode: 'name_encrypted' }
-          )
-        }
-        const [only] = rest === undefined ? [] : removed
+        const [only] = removed.length === state.versions.length ? [] : removed
         await withdrawals.withdraw(
           only ? targetsOfVersion(state, only) : targetsOfName(state.name, state, isLimited)
         )
-        // Remove the oldest version first, so that an interrupted removal does not make an old version current.
+        // Remove the current version last, so that an interrupted removal does not make another one current.
         for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
         return removed
       }),

@@ -4,6 +4,8 @@
  */
 import { type AbortOptions, errorText } from '../../base/component.ts'
 import { peerIdOfText } from '../../base/encoding/parse-address.ts'
+import type { EncryptionQuery } from '../../cluster/admission.ts'
+import { refreshPings, supportsHiddenNames } from '../../cluster/members/peer-profile.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { RewardsContext } from './context.ts'
 import { epochAt } from './policy.ts'
@@ -16,6 +18,9 @@ function readsEncryptedVersions (version: string): boolean {
   const [, major = '0', minor = '0'] = /\+pinswarm\.(\d{1,9})\.(\d{1,9})\./.exec(version) ?? []
   return Number(major) > 0 || Number(minor) >= 7
 }
+
+/** Follows the saved version of an auditor whose ping has the trait `hides`. */
+const hidesSuffix = ' hides'
 
 export class AuditorReleases {
   readonly #context: RewardsContext
@@ -41,9 +46,14 @@ export class AuditorReleases {
     }))
   }
 
-  /** Returns the cause and the remedy unless every auditor is known to read encrypted versions. */
-  async objection (options: AbortOptions): Promise<string | undefined> {
+  /** Returns the cause and the remedy unless every auditor is known to read such a version. */
+  async objection ({ hidesNames, ...options }: EncryptionQuery): Promise<string | undefined> {
     const { monitor, store } = this.#context
+    const reads = (version: string): boolean =>
+      hidesNames ? version.endsWith(hidesSuffix) : readsEncryptedVersions(version)
+    const [feature, release, otherwise] = hidesNames
+      ? ['hidden file names', '0.8.0', '. Until then, use --visible-names']
+      : ['encrypted versions', '0.7.0', '']
     const auditors = await this.#auditors()
     if (auditors === undefined) {
       return 'this server has not received the reward policy, so it cannot check that the auditors support encrypted versions. Try again when the payer is online'
@@ -51,14 +61,16 @@ export class AuditorReleases {
     const objections = await Promise.all(auditors.map(async (auditor) => {
       const saved = await store.get(keyOf(auditor))
       let version = saved && new TextDecoder().decode(saved)
-      if (!readsEncryptedVersions(version ?? '')) version = await this.#query(auditor, options) ?? version
+      if (!reads(version ?? '')) version = await this.#query(auditor, options) ?? version
       const label = monitor.latestPing(peerIdOfText(auditor))?.peerName || auditor
       if (version === undefined) {
-        return `the auditor ${label} is unreachable, and is not known to support encrypted versions. Start it with pinswarm 0.7.0 or later, or remove it from the auditors`
+        return `the auditor ${label} is unreachable, and is not known to support ${feature}. Start it with pinswarm ${release} or later, or remove it from the auditors${otherwise}`
       }
-      return readsEncryptedVersions(version)
+      return reads(version)
         ? undefined
-        : `the auditor ${label} runs a release that would pay for each encrypted version in full. Upgrade it to pinswarm 0.7.0 or later`
+        : `the auditor ${label} runs a release that would pay for each ${
+          hidesNames ? 'version with hidden file names' : 'encrypted version'
+        } in full. Upgrade it to pinswarm ${release} or later${otherwise}`
     }))
     return objections.find((each) => each !== undefined)
   }
@@ -79,13 +91,16 @@ export class AuditorReleases {
     const { monitor, store, log } = this.#context
     const peer = peerIdOfText(auditor)
     const instance = monitor.latestPing(peer)?.instance
-    const version = await timedCall(this.#context, peer, 'Cluster.Version', {}, options).catch((error: unknown) => {
+    const reported = await timedCall(this.#context, peer, 'Cluster.Version', {}, options).catch((error: unknown) => {
       options.signal?.throwIfAborted()
       log.debug(`failed to get the version of ${auditor}:`, errorText(error))
       return undefined
     })
-    if (version === undefined) return undefined
-    await store.batch([{ type: 'put', key: keyOf(auditor), value: new TextEncoder().encode(version.slice(0, 256)) }])
+    if (reported === undefined) return undefined
+    await refreshPings(monitor, [peer], options)
+    const hides = supportsHiddenNames(monitor, peer)
+    const version = reported.slice(0, 256) + (hides === true ? hidesSuffix : '')
+    await store.batch([{ type: 'put', key: keyOf(auditor), value: new TextEncoder().encode(version) }])
     this.#instances.set(auditor, instance)
     return version
   }

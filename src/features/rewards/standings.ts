@@ -3,7 +3,7 @@ import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { within } from '../../base/async/signals.ts'
 import { type AbortOptions, errorText, timeSince } from '../../base/component.ts'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
-import type { Admission } from '../../cluster/admission.ts'
+import type { Admission, EncryptionQuery } from '../../cluster/admission.ts'
 import { timingFor } from '../../cluster/holders/timing.ts'
 import { challengedPin } from './audit/challenge-generator.ts'
 import type { Journal } from './audit/journal.ts'
@@ -75,8 +75,8 @@ export class Standings implements Admission {
   }
 
   /** @internal */
-  async encryptionObjection (options: AbortOptions): Promise<string | undefined> {
-    return await this.releases.objection(options)
+  async encryptionObjection (query: EncryptionQuery): Promise<string | undefined> {
+    return await this.releases.objection(query)
   }
 
   /** Returns true if all replicas of the peer count as failed. */

@@ -57,11 +57,12 @@ export interface LogPosition {
 /**
  * What a server reports about itself, and the others remember while it is offline.
  * - `withdraws`: it writes and applies withdrawals, as servers do since 0.8.0.
+ * - `hides`: it reads and writes versions with hidden file names, as servers do since 0.8.0.
  * - `public`: it has a gateway, a node on the public network, or an IPNS key.
  * - `jobs`: it has a job that publishes or syncs.
  * - `portable`: it is often away, as a laptop is.
  */
-export const serverTraits = ['withdraws', 'public', 'jobs', 'portable'] as const
+export const serverTraits = ['withdraws', 'hides', 'public', 'jobs', 'portable'] as const
 export type ServerTrait = typeof serverTraits[number]
 
 /** Returns the known traits in a decoded value. */

@@ -367,7 +367,7 @@ it('removes one version or all, and publishes a single file', async () => {
 it('neither changes nor prunes a name that a later release has written', async () => {
   await scripted({ peers: 2 }, async (script, a) => {
     for (const text of [1, 2]) await publisher(script, a)(page(text), { keep: 1 })
-    const later = versionPin({ name }, (text) => text.replace('"format":1', '"format":3'))
+    const later = versionPin({ name }, (text) => text.replace('"format":1', '"format":4'))
     await script.run(a.peer.pin(later.cid, later))
     await expect(publisher(script, a)(page(3))).rejects.toThrow('Upgrade pinswarm')
     await expect(script.run(namesOf(a.peer).remove(name))).rejects.toThrow('Upgrade pinswarm')

@@ -11,6 +11,7 @@ import { parseJson } from '../../../src/base/encoding/go/json.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
 import { isRefusal } from '../../../src/cluster/errors.ts'
+import { supportsHiddenNames } from '../../../src/cluster/members/peer-profile.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
 import {
@@ -28,6 +29,12 @@ import type { PublishPart } from '../../../src/network/rpc/methods.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
 import { ServerFinder } from '../server-finder.ts'
 import { ownChanges } from './own-changes.ts'
+
+interface Probed {
+  readonly heads: readonly NameVersion[] | undefined
+  /** Whether the server supports the request. It is undefined without a ping, and an earlier release then refuses it. */
+  readonly isAble: boolean | undefined
+}
 
 const decoded = (versions: readonly string[]): readonly NameVersion[] =>
   versions.map((text) => versionJson.decode(parseJson(text), 'version'))
@@ -61,10 +68,10 @@ async function checkedSource (
 }
 
 export function tabNames (peer: ClusterPeer): Names {
-  const { rpc } = peer.context
+  const { rpc, monitor } = peer.context
   const ready = async (server: PeerId, options: AbortOptions): Promise<undefined> =>
     void await timedCall(peer.context, server, 'Names.Ready', {}, options)
-  const servers = new ServerFinder<readonly NameVersion[] | undefined>(peer, { action: 'change names', probe: ready })
+  const servers = new ServerFinder<Probed | undefined>(peer, { action: 'change names', probe: ready })
   const findServer = async (options: AbortOptions): Promise<PeerId> => (await servers.find(options)).server
   // A server that lacks changes of the pinset cannot publish, but it can unshare.
   const unsharingServers = new ServerFinder(peer, {
@@ -77,22 +84,28 @@ export function tabNames (peer: ClusterPeer): Names {
   const { record, ...reader } = ownChanges(peer)
 
   /** Returns a server that can publish, and the name's heads. Only a server since 0.7.0 reports the heads itself. */
-  async function findHeads (name: string, { recipientsHash, signal }: PublishOptions) {
-    const probe = async (server: PeerId, options: AbortOptions) =>
-      await timedCall(peer.context, server, 'Names.Heads', name, options).then(decoded, async (error: unknown) => {
-        if (errorCodeOf(error) !== 'unknown_method') throw error
-        return await ready(server, options)
-      })
+  async function findHeads (name: string, wanted: PublishOptions) {
+    const { recipientsHash, nameKey, replacesNameKey, signal } = wanted
+    const needsHiding = nameKey !== undefined || replacesNameKey === true
+    async function probe (server: PeerId, options: AbortOptions): Promise<Probed> {
+      const heads = await timedCall(peer.context, server, 'Names.Heads', name, options)
+        .then(decoded, async (error: unknown) => {
+          if (errorCodeOf(error) !== 'unknown_method') throw error
+          return await ready(server, options)
+        })
+      if (heads === undefined) return { heads, isAble: recipientsHash === undefined && !needsHiding }
+      return { heads, isAble: !needsHiding || supportsHiddenNames(monitor, server) }
+    }
     const { server, reply } = await servers.find(
       { signal },
       {
-        isBetter: (heads, best) => recipientsHash !== undefined && heads !== undefined && best === undefined,
-        isEnough: (best) => recipientsHash === undefined || best !== undefined
+        isBetter: (reply, best) => reply?.isAble !== false && best?.isAble !== true,
+        isEnough: (best) => best?.isAble === true
       },
       probe
     )
-    if (reply === undefined && recipientsHash !== undefined) throw encryptionUnsupported(undefined)
-    return { server, heads: reply ?? headsOf(await reader.get(name, { signal })) }
+    if (reply?.isAble === false) throw encryptionUnsupported(undefined, wanted)
+    return { server, heads: reply?.heads ?? headsOf(await reader.get(name, { signal })) }
   }
 
   const changedBy = async (call: Promise<readonly string[]>, isRemoval: boolean): Promise<readonly NameVersion[]> => {

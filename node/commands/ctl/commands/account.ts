@@ -24,7 +24,9 @@ function accountText (account: Account, checked: number, notSafe: readonly Accou
     ...notSafe.slice(0, maxShown).map(({ name, state }) => `  ${name} ${stateTexts[state]}`),
     ...notSafe.length > maxShown ? [`  and ${formatCount(notSafe.length - maxShown)} more`] : [],
     '',
-    `Account  ${owner}`,
+    `Account  ${owner}${
+      account.requiresEncryption === true ? ', which accepts only encrypted files (--encrypt-to)' : ''
+    }`,
     `Stored   ${used(bytes, maxBytes)}, in ${plural(names, 'name')} with ${plural(versions, 'version')}`,
     `Today    ${used(today.bytes, today.maxBytes)}, in ${formatCount(today.uploads)} of ${
       plural(today.maxUploads, 'upload')

@@ -1,8 +1,10 @@
 /** `ipfs-cluster-ctl status`. */
 import { hasStatus } from '../../../../src/api/errors.ts'
 import { asObject, asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import { versionOf } from '../../../../src/content/versions/record.ts'
+import { strayPlaintextAdvice } from '../../../../src/content/versions/stray-plaintext.ts'
 import { recordKey } from '../../../../src/content/versions/syntax.ts'
 import { parseStatusFilter } from '../../../../src/model/pin/status.ts'
 import { versionPrefix } from '../../../../src/model/pin/versions.ts'
@@ -63,7 +65,11 @@ async function printStatus (context: Context): Promise<void> {
       )
     }
   }
-  const cids = await resolveCids(context, args, headsOf)
+  const cids = await resolveCids(context, args, (state) => {
+    const advice = strayPlaintextAdvice(state)
+    if (advice !== undefined) context.err(`warning: ${printable(advice)}\n`)
+    return headsOf(state)
+  })
   const [only] = cids
   if (only === undefined) {
     await printSelected(

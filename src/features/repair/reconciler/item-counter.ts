@@ -2,7 +2,7 @@
  * Counts items as `pinswarm ls` lists them: all versions of a published name are one item, and so are all parts of
  * sharded content. It remembers one entry for each name, and nothing about other healthy pins.
  */
-import { newestFirst } from '../../../content/versions/history.ts'
+import { currentFirst } from '../../../content/versions/history.ts'
 import type { NameVersion } from '../../../content/versions/names.ts'
 import { versionOf } from '../../../content/versions/record.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
@@ -47,7 +47,7 @@ export class ItemCounter {
     if (version === undefined) return this.#count(assessment, marks)
     const known = this.#names.get(pin.name)
     this.#names.set(pin.name, {
-      ...known === undefined || newestFirst(version, known.version) < 0 ? { version, current: assessment } : known,
+      ...known === undefined || currentFirst(version, known.version) < 0 ? { version, current: assessment } : known,
       worst: known === undefined || isWorse(assessment, known.worst) ? assessment : known.worst,
       marks: union([known?.marks, marks])
     })

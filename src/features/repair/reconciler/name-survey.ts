@@ -2,7 +2,7 @@
  * Collects the holders of each published name, and the size of its current version, during a scan. Stores nothing for
  * pins that are not versions.
  */
-import { newestFirst } from '../../../content/versions/history.ts'
+import { currentFirst } from '../../../content/versions/history.ts'
 import type { NameVersion } from '../../../content/versions/names.ts'
 import { versionOf } from '../../../content/versions/record.ts'
 import { VersionHolders } from '../../../content/versions/version-holders.ts'
@@ -24,7 +24,7 @@ export class NameSurvey {
   visit (chunk: readonly PinJson[]): void {
     for (const pin of chunk.filter(belongsToName)) {
       const versions = [this.#current.get(pin.name), versionOf(pin)].filter((each) => each !== undefined)
-      this.#current.set(pin.name, versions.sort(newestFirst)[0])
+      this.#current.set(pin.name, versions.sort(currentFirst)[0])
       this.allocate(pin, pin.allocations ?? [])
     }
   }

@@ -1,6 +1,6 @@
 /** Checks that an encrypted name never gains plaintext, or a file for other recipients. */
 import { ageHeader, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
-import { headsOf } from '../../../../src/content/versions/history.ts'
+import { headsOf, isPlaintext } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
 import type { Files } from '../../../src/content/versions/versions.ts'
 import type { Violate } from './oracle.ts'
@@ -45,11 +45,18 @@ export class EncryptionOracle {
     this.#violate('plaintext', `version ${request} has a file that is not encrypted to its recipients`)
   }
 
+  /** Fails if plaintext is current on a peer that has an encrypted version. */
+  read (state: NameState | undefined): void {
+    if (state === undefined || !isPlaintext(state.current) || state.versions.every(isPlaintext)) return
+    this.#violate('plaintext', `the plaintext version ${state.current.request} is current in an encrypted name`)
+  }
+
   /**
    * Fails if a peer has made a plaintext version a head, although it knew an encrypted head. `before` and `after` are
    * that peer's states. A peer that has not received the encrypted version can only cause a conflict.
    */
   written (cid: string, before: NameState | undefined, after: NameState | undefined): void {
+    this.read(after)
     const head = headsOf(after).find((each) => each.cid === cid)
     if (head === undefined || head.recipientsHash !== undefined) return
     const known = headsOf(before).find(({ cid, recipientsHash }) =>

@@ -60,7 +60,11 @@ export class SimBackup {
   }
 
   /** Calls `onRestored` for each version that comes back, with the pins that the name had before the restore. */
-  async restoreName (peer: Peer, onRestored: (pin: Pin, before: readonly Pin[]) => void): Promise<void> {
+  async restoreName (
+    peer: Peer,
+    onRestored: (pin: Pin, before: readonly Pin[]) => void,
+    isRequested = false
+  ): Promise<void> {
     const target = targetOf(peer)
     let before: readonly Pin[] = []
     const restore = new NameRestore(this.#versions, this.#archive, {
@@ -68,7 +72,7 @@ export class SimBackup {
       pinsNamed: async (name) => before = await target.pinsNamed(name)
     })
     for (const file of inRestoreOrder(this.#versions)) {
-      const outcome = await restore.restore(file, false)
+      const outcome = await restore.restore(file, isRequested)
       if (outcome === 'restored' || outcome === 'too_few_copies') onRestored(file.pin, before)
     }
   }

@@ -267,7 +267,9 @@ export class NameActions {
   async expectKept (): Promise<void> {
     const kept = this.#oracle.kept().filter(({ root }) => this.#acknowledged.has(root.toString()))
     for (const member of this.#actions.members) {
-      const { versions = [] } = await namesOf(member.peer).get(name) ?? {}
+      const state = await namesOf(member.peer).get(name)
+      const { versions = [] } = state ?? {}
+      this.#encryption?.read(state)
       const lacking = kept.find(({ root }) => !versions.some(({ cid }) => cid === root.toString()))
       if (lacking !== undefined) this.#violate('names', `${member.name} lacks ${lacking.name}`)
     }

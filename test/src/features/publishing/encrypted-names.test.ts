@@ -1,79 +1,24 @@
 /** Tests that an encrypted name stays encrypted on every path into it, and that clients check before they send. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createApi, createLocalApi } from '../../../../src/api/api.ts'
-import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
-import type { Grant } from '../../../../src/api/auth/tokens.ts'
-import { JsonClient, localTransport, type Transport } from '../../../../src/api/client.ts'
+import { createLocalApi } from '../../../../src/api/api.ts'
+import { JsonClient, localTransport } from '../../../../src/api/client.ts'
 import { mergeHeads } from '../../../../src/api/client/merge-heads.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { nameRoutes, nameRoutesFor } from '../../../../src/api/routes/names.ts'
+import { nameRoutesFor } from '../../../../src/api/routes/names.ts'
 import { RpcError } from '../../../../src/base/errors.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
-import { ageHeader, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
-import type { Names, NameSource, NameVersion, PublishOptions } from '../../../../src/content/versions/names.ts'
-import { versionBlocks } from '../../../../src/content/versions/record.ts'
-import { recordKey, versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import { ageHeader } from '../../../../src/content/encryption/cipher.ts'
+import type { PublishOptions } from '../../../../src/content/versions/names.ts'
+import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
 import { endPart, publishParts } from '../../../../src/features/publishing/publish-encoder.ts'
 import { tabNames } from '../../../../web/features/publishing/tab-names.ts'
 import { SimBackup } from '../../../chaos/content/workloads/backup.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { collect } from '../../../contract/values.ts'
-import { added, edit, entriesOf, type Files, folder, move, versionPin } from '../../content/versions/versions.ts'
-import { EditingCluster, editorOf, factors } from '../editing/editing-cluster.ts'
-
-const [ours, theirs] = [{ recipientsHash: hashRecipients(['age1a']) }, { recipientsHash: hashRecipients(['age1b']) }]
-const change = { changeRecipients: true }
-/** A server looks only at the first line of a file. */
-const sealed = (text: string): string => `${ageHeader}-> ${text}`
-const secret = 'the plaintext of a private file'
-const stored = ({ content }: Pick<NameVersion, 'content'>): NameSource => ({ kind: 'path', path: content })
-const encode = (text: string): Uint8Array => new TextEncoder().encode(text)
-
-/** Returns an upload of one file, and a mock that is called when its content is read. */
-function watched (kind: 'folder' | 'file' | 'edit', text = secret) {
-  const onRead = vi.fn()
-  async function* content (): AsyncGenerator<Uint8Array> {
-    onRead()
-    yield encode(text)
-  }
-  const file = { kind: 'file', path: 'new', content: content() } as const
-  return { onRead, source: { kind, entries: [file] } }
-}
-
-async function setUp () {
-  const cluster = new EditingCluster()
-  const server = cluster.create()
-  const tab = cluster.create({ components: { pinEditor: undefined }, lightPeer: { keepEverywhere: false } })
-  await cluster.start()
-  const [names, run] = [server.peer.names as Names, cluster.run.bind(cluster)]
-  const publish = async (source: NameSource, options?: PublishOptions, name = 'n') =>
-    (await run(names.publish(name, source, options))).version
-  const refusal = async (source: NameSource, options?: PublishOptions, name = 'n'): Promise<unknown> =>
-    await publish(source, options, name).then(() => 'accepted', ({ errorCode }: { errorCode?: string }) => errorCode)
-  const state = async () => await names.get('n') ?? expect.unreachable()
-  /** Adds a version that replaces no other, as one does that arrives from the other side of a partition. */
-  const conflict = async (files: Files, options: PublishOptions, isNewer: boolean): Promise<NameVersion> => {
-    const version = await publish(folder(files), options, 'elsewhere')
-    const pin = versionPin({ ...version, name: 'n', author: 'b', seen: {}, number: isNewer ? 4e12 : 0 })
-    const { log } = (server.peer as ClusterPeer).context.consensus
-    const { root, record } = versionBlocks(pin.metadata[recordKey] ?? '', version)
-    for (const block of [record, root]) server.connector.addBlock(block)
-    await run(log.put({ ...pin, ...factors(1), allocations: [server.id] }).then(async () => await log.settled()))
-    await cluster.pinnedOn(1, pin.cid)
-    return (await state()).versions.find(({ cid }) => cid === pin.cid.toString()) ?? expect.unreachable()
-  }
-  const hasPlaintext = async (): Promise<boolean> => {
-    const [block] = (await added({ new: secret })).blocks
-    return await server.connector.blockGetLocal(block?.cid as CID) !== undefined
-  }
-  const rest = (token?: Omit<Grant, 'owner'>) => {
-    const target = token === undefined ? server.peer : scopedCluster(server.peer, { owner: 'ann', ...token })
-    const transport = vi.fn<Transport>(localTransport(createApi(target, { routes: nameRoutes })))
-    return { transport, calls: nameCalls(new JsonClient({ transport })) }
-  }
-  return { cluster, server, tab, names, run, publish, refusal, state, conflict, hasPlaintext, rest }
-}
+import { added, edit, entriesOf, folder, move, versionPin } from '../../content/versions/versions.ts'
+import { editorOf } from '../editing/editing-cluster.ts'
+import { change, encode, ours, sealed, secret, setUp, stored, theirs, watched } from './encrypted-cluster.ts'
 
 describe('a server', () => {
   it('stores no block of plaintext for an encrypted name, whatever the request declares', async () => {
@@ -178,17 +123,6 @@ describe('a server', () => {
       expect([await late, (await state()).versions]).toEqual([code, [version]])
     }
   )
-
-  it('stays encrypted while a conflicting plaintext version is current', async () => {
-    const { publish, refusal, conflict, state } = await setUp()
-    const first = await publish(folder({ a: sealed('a') }), ours)
-    const plain = await conflict({ b: 'b' }, {}, true)
-    expect((await state()).current).toEqual(plain)
-    for (const source of [folder({ c: 'c' }), stored(plain)]) expect(await refusal(source)).toBe('name_encrypted')
-    expect(await refusal(move('b', 'c'))).toBe('edit_refused')
-    expect(await refusal(edit({ c: sealed('c') }), ours)).toBe('edit_refused')
-    expect(await publish(stored(first))).toMatchObject(ours)
-  })
 
   it('lets nobody undo a concurrent change of recipients without choosing a version', async () => {
     const { publish, refusal, conflict } = await setUp()

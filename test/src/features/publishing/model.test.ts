@@ -1,11 +1,20 @@
 /**
- * Runs three servers through publishes, partitions, wrong clocks, removals and restores. The model records what each
+ * Runs three servers through publishes, partitions, wrong clocks, removals and restores. Some publishes turn on encryption. The model records what each
  * version has really seen, and when it was really replaced. It uses neither `seen` nor the servers' clocks.
  */
 import { expect, it } from 'vitest'
 import { shuffled } from '../../../../src/base/collections/shuffle.ts'
-import { day, headsOf, replaces, settingsOf, stateOf, successorOf } from '../../../../src/content/versions/history.ts'
+import {
+  day,
+  headsOf,
+  isPlaintext,
+  replaces,
+  settingsOf,
+  stateOf,
+  successorOf
+} from '../../../../src/content/versions/history.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
 import { expendableVersions } from '../../../../src/content/versions/retention.ts'
 import { RandomSource } from '../../../chaos/simulation/scenario.ts'
 import { sampleRecord } from '../../content/versions/versions.ts'
@@ -87,6 +96,7 @@ class Model {
       ...(state === undefined || dice.chance(0.2))
         && { keep: dice.between(1, 3), keepFor: dice.of([0, 24 * hour]), keepDaily: dice.of([0, 2]) },
       ...this.#rules.successorOf(state, this.#now + server.skew, server.written.at(-1)?.number),
+      recipientsHash: isEncrypted(state) || dice.chance(0.02) ? 'hash' : undefined,
       cid: `version ${this.#ancestors.size}`,
       content: `content ${dice.below(6)}`,
       author: `${this.#servers.indexOf(server)}`,
@@ -97,6 +107,8 @@ class Model {
       const { written = [] } = this.#servers[Number(known.author)] ?? {}
       return [...written.slice(0, written.indexOf(known) + 1), ...this.#ancestors.get(known) ?? []]
     }))
+    // Plaintext never replaces an encrypted version, even one that its author wrote before the name was removed.
+    for (const each of ancestors) if (isPlaintext(version) && !isPlaintext(each)) ancestors.delete(each)
     for (const each of ancestors) if (!this.#replacedAt.has(each)) this.#replacedAt.set(each, this.#now)
     this.#ancestors.set(version, ancestors)
     server.written.push(version)
@@ -109,6 +121,8 @@ class Model {
     const heads = cids(headsOf(stateOf(server.versions)))
     const reordered = cids(headsOf(stateOf(shuffled(server.versions, this.#dice.number))))
     check(heads.join() === reordered.join(), 'equal pinsets have different heads')
+    const { current = sampleRecord } = stateOf(server.versions) ?? {}
+    check(isPlaintext(current) === server.versions.every(isPlaintext), 'plaintext is current in an encrypted name')
     check(heads.sort().join() === cids(this.#heads(server)).sort().join(), 'the heads are wrong')
   }
 

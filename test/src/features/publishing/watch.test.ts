@@ -107,6 +107,6 @@ it('fails when a later release writes the name', async () => {
   const { log, connect, run } = await setUp()
   const states = connect().names.watch('notes')[Symbol.asyncIterator]()
   await states.next()
-  await run(log.put(versionPin({}, (text) => text.replace('"format":1', '"format":3'))))
+  await run(log.put(versionPin({}, (text) => text.replace('"format":1', '"format":4'))))
   await expect(run(states.next())).rejects.toThrow('a later release')
 })

@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { ageHeader, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
 import type { NameSource, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { folder, move } from '../../content/versions/versions.ts'
+import { hidden, hiding } from '../publishing/encrypted-cluster.ts'
 import { MemoryCommunity } from './in-memory.ts'
 
 const encrypted = { recipientsHash: hashRecipients(['age1a']) }
@@ -13,9 +14,14 @@ async function open (reported: string | undefined) {
   const community = new MemoryCommunity()
   onTestFinished(async () => await community.stop())
   community.replication = { replicationFactorMin: 1, replicationFactorMax: 1, monitorPingInterval: 5000 }
-  const second = { reported }
+  const second = { reported, hides: true }
   async function intercept (): Promise<void> {
-    const { rpc } = community.member('payer').peer.context
+    const { rpc, monitor } = community.member('payer').peer.context
+    const latestPing = monitor.latestPing.bind(monitor)
+    monitor.latestPing = (peer) => {
+      const ping = latestPing(peer)
+      return ping && !second.hides && peer.toString() === community.terms.auditors[1] ? { ...ping, traits: [] } : ping
+    }
     const call = rpc.call.bind(rpc)
     vi.spyOn(rpc, 'call').mockImplementation(async (peer, method, ...others) => {
       if (method !== 'Cluster.Version' || peer.toString() !== community.terms.auditors[1]) {
@@ -79,4 +85,18 @@ it('refuses again, also a move, after an auditor has restarted with an earlier r
   await restart('second')
   expect(await publish(upload('b'))).toMatch(/^encryption_unsupported/)
   expect(await publish(move('a', 'b'), {})).toMatch(/^encryption_unsupported/)
+})
+
+it('hides file names only while every auditor has the trait for them, and remembers that', async () => {
+  const { second, publish, restart } = await open('1.1.6+pinswarm.0.7.0')
+  const files = (text: string): NameSource => folder({ [hidden('a')]: `${ageHeader}-> ${text}` })
+  second.hides = false
+  await restart('second')
+  expect(await publish(files('a'), hiding)).toMatch(/^encryption_unsupported: the auditor second .* 0\.8\.0.*--visible/)
+  expect(await publish(upload('a'), encrypted, 'visible')).toBe('published')
+  second.hides = true
+  expect(await publish(files('a'), hiding)).toBe('published')
+  second.reported = undefined
+  await restart('payer')
+  expect(await publish(files('b'), hiding)).toBe('published')
 })

@@ -69,7 +69,7 @@ it('serves neither a private name nor one with an unknown format, even on a mirr
   peer.publish('site:blog.test', content, { shared: false })
   peer.publish('future', content)
   expect(await peer.text('/name/future')).toBe('200 text')
-  peer.pin(testCid(1), { name: `${versionPrefix}future`, metadata: { [recordKey]: '{"format":3}' } })
+  peer.pin(testCid(1), { name: `${versionPrefix}future`, metadata: { [recordKey]: '{"format":4}' } })
   for (const name of ['site:blog.test', 'future', 'unknown', '']) expect(await peer.text(`/name/${name}`)).toBe(missing)
   expect(await peer.text('/', at('blog.test'))).toBe(missing)
 })
