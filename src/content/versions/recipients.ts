@@ -102,6 +102,13 @@ export function checkRecipients (name: string, heads: Heads, write: NameWrite): 
   if (hashes.length === 0 && heads.some(({ shared }) => shared)) {
     throw refusal(name, 'is shared, so it cannot be encrypted. Unshare it first, or use another name', 'name_shared')
   }
+  // The former recipients can open that key, and the new ones may not.
+  const keepsKey = heads.some((head) =>
+    head.nameKey !== undefined && head.nameKey.id === write.nameKey?.id && head.recipientsHash !== recipientsHash
+  )
+  if (keepsKey && write.changeRecipients === true && isWhole) {
+    throw refusal(name, 'needs a new key for its file names when its recipients change', 'recipients_differ')
+  }
   if (heads.length === 0 || (write.changeRecipients === true && isWhole)) return
   if (hashes.length === 0) {
     throw refusal(

@@ -77,6 +77,7 @@ describe('a server', () => {
     expect(await refusal(files('b'), otherKey)).toBe('recipients_differ')
     expect(await refusal(move(a, b), { ...otherKey, ...rekey, ...change })).toBe('recipients_differ')
     expect(await refusal(files('b'), { ...otherKey, ...theirs, ...rekey })).toBe('recipients_differ')
+    expect(await refusal(files('b'), { ...hiding, ...theirs, ...change })).toBe('recipients_differ')
     expect(await refusal(files('b'), { ...ours, nameKey: { id: 'b', sealed: '' } })).toBe('invalid_request')
     expect(await refusal(files('b'), { nameKey: otherKey.nameKey }, 'new')).toBe('invalid_request')
     expect(await publish(files('b'), { ...otherKey, ...rekey })).toMatchObject(otherKey)
