@@ -48,5 +48,6 @@ export function withRemovalGuard (consensus: Consensus): Consensus {
       await log.delete(cid, options)
     })
   }
-  return replacing(consensus, { log: { ...forwardedMembers(log), delete: remove } })
+  const put: PinLog['put'] = async (pin, options) => await log.put(pin, options)
+  return replacing(consensus, { log: { ...forwardedMembers(log), pinset: log.pinset, put, delete: remove } })
 }
