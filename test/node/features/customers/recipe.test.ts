@@ -51,7 +51,14 @@ test('a customer who follows the manual stores only ciphertext, and the operator
   expect(await readFile(join(home, 'restored/diary.txt'), 'utf8')).toBe('a secret')
   const stored = await admin.json.request('GET', '/customers')
   expect(stored).toMatchObject({ customers: [{ owner: 'ana', names: 1, bytes: 65_536, max_bytes: 1e10 }] })
-  const path = 'names/users%2Fana%2Fphotos/content/diary.txt'
-  const response = await fetch(`${url}/${path}`, { headers: { authorization: `Bearer ${token}` } })
-  expect(await response.text()).toMatch(/^age-encryption\.org\/v1\n/)
+  const block = async (query = ''): Promise<string> => {
+    const headers = { authorization: `Bearer ${token}` }
+    return await (await fetch(`${url}/names/users%2Fana%2Fphotos/block${query}`, { headers })).text()
+  }
+  expect(await block()).toMatch(/[a-z2-7]{77}/)
+  expect(await block()).not.toContain('diary')
+  expect(await block('?links=0.0')).toMatch(/^age-encryption\.org\/v1\n/)
+  const plain = ['--force-http', '--host', url, 'publish', join(home, 'note.txt'), '--name', 'users/ana/plain']
+  await writeFile(plain[4] ?? '', 'plaintext')
+  expect((await runInProcess(runClient, plain, { env })).stderr).toContain('this token accepts no plaintext')
 }, 60_000)
