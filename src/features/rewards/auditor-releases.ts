@@ -98,8 +98,10 @@ export class AuditorReleases {
     })
     if (reported === undefined) return undefined
     await refreshPings(monitor, [peer], options)
-    const hides = supportsHiddenNames(monitor, peer)
-    const version = reported.slice(0, 256) + (hides === true ? hidesSuffix : '')
+    const [release, saved] = [reported.slice(0, 256), await store.get(keyOf(auditor))]
+    // Just after a start, the ping may not have arrived yet.
+    const hides = supportsHiddenNames(monitor, peer) ?? new TextDecoder().decode(saved) === release + hidesSuffix
+    const version = hides ? release + hidesSuffix : release
     await store.batch([{ type: 'put', key: keyOf(auditor), value: new TextEncoder().encode(version) }])
     this.#instances.set(auditor, instance)
     return version

@@ -14,7 +14,7 @@ it('keeps the encrypted version current, and says how to erase the plaintext', a
   await ben.publish('--copies', '1')
   await family.reconnect()
   const { current, conflicts } = await family.state(1)
-  expect(await family.files('photos', 1, '--identity', key)).toEqual({ a: 'encrypted' })
+  expect(Object.values(await family.files('photos', 1, '--identity', key))).toEqual(['encrypted'])
 
   for (const command of [['pin', 'rm', current.cid], ['rm', `photos@${current.cid.slice(-6)}`, '--yes']]) {
     expect((await ben.run(...command)).stderr).toContain('would no longer be encrypted')
