@@ -92,6 +92,8 @@ it('asks for an upgrade if the server refuses a move as 0.5.0 does', async () =>
   vi.spyOn(namesOf(server), 'publish').mockRejectedValue(new Error('move: unknown field. Use kind, path, remove'))
   await expect(run(names.publish('n', edit))).rejects.toThrow('cannot move paths. Upgrade it')
   const body = each([new TextEncoder().encode('{"code":400,"message":"upload: must be one of folder, file, edit"}')])
+  // The first request is the check for encrypted names.
+  transport.mockImplementationOnce(transport.getMockImplementation() ?? expect.unreachable())
   transport.mockResolvedValueOnce({ status: 400, header: () => null, body })
   await expect(run(names.publish('n', edit))).rejects.toThrow('cannot move paths. Upgrade it')
   expect(JSON.stringify(transport.mock.lastCall)).toContain('upload=move')
