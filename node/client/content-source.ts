@@ -54,7 +54,7 @@ export interface OpenBackup extends ContentSource {
 
 /**
  * Returns the open backup if there is one, and otherwise a source that reads from the cluster. Pass `reader` if the
- * token cannot read content by CID.
+ * token cannot read content by CID. It yields file names as they are stored, so most callers need `targetSource`.
  */
 export function sourceOf (
   { client, backup, err }: {

@@ -3,10 +3,12 @@ import type { JsonClient } from '../../src/api/client/json-client.ts'
 import { absent } from '../../src/api/client/many.ts'
 import type { SelectionRequest } from '../../src/api/client/requests/query.ts'
 import { toArray } from '../../src/base/async/to-array.ts'
-import { asText, type JsonObject } from '../../src/base/encoding/go/json.ts'
+import { asObject, asText, type JsonObject } from '../../src/base/encoding/go/json.ts'
+import { type EncryptionMark, markIn, markInMetadata } from '../../src/content/versions/encryption-mark.ts'
 import { stateOf } from '../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../src/content/versions/names.ts'
 import { versionPrefix } from '../../src/content/versions/syntax.ts'
+import type { PinSearch } from '../../src/model/pin/search.ts'
 import type { ClientContext } from './context.ts'
 
 export interface PinSource extends Pick<ClientContext, 'client' | 'signal' | 'backup'> {
@@ -23,19 +25,40 @@ export interface NamedPin {
   readonly version?: NameVersion | undefined
   /** Set if this entry represents a whole published name. The other fields then describe its current version. */
   readonly published?: NameState | undefined
+  /** Set if the content is encrypted. */
+  readonly mark?: EncryptionMark | undefined
+  /** True if its file names are hidden, or those of another version of its name, which has similar paths. */
+  readonly hasSecretPaths?: boolean | undefined
 }
 
-const namedPinOf = ({ cid, name, timestamp }: JsonObject): NamedPin => ({
-  cid: asText(cid, 'cid'),
-  name: asText(name, 'name'),
-  time: Date.parse(asText(timestamp, 'timestamp')) || 0
-})
+function namedPinOf ({ cid, name, timestamp, metadata }: JsonObject): NamedPin {
+  const entries = Object.entries(asObject(metadata ?? {}, 'metadata'))
+  const mark = markInMetadata(Object.fromEntries(entries.map(([key, value]) => [key, asText(value, key)])))
+  return {
+    cid: asText(cid, 'cid'),
+    name: asText(name, 'name'),
+    time: Date.parse(asText(timestamp, 'timestamp')) || 0,
+    mark,
+    hasSecretPaths: mark?.nameKey !== undefined
+  }
+}
 
-export const versionPin = (version: NameVersion): NamedPin => ({
+const hasNameKey = ({ nameKey }: NameVersion): boolean => nameKey !== undefined
+
+/** `state` has the other versions of the name. */
+export const versionPin = (version: NameVersion, state?: Pick<NameState, 'versions'>): NamedPin => ({
   cid: version.cid,
   name: version.name,
   time: version.time ?? version.number,
-  version
+  version,
+  mark: markIn({ ...version }),
+  hasSecretPaths: hasNameKey(version) || state?.versions.some(hasNameKey)
+})
+
+/** Returns the entry that represents a whole published name. */
+export const publishedPin = (published: NameState): NamedPin => ({
+  ...versionPin(published.current, published),
+  published
 })
 
 /**
@@ -60,12 +83,12 @@ async function combined (listed: readonly JsonObject[]): Promise<readonly NamedP
   const versions = pins.some(hasUnknownFormat) ? [] : pins.map((pin) => pin.maxDepth < 0 ? versionOf(pin) : undefined)
   const published = stateOf(versions.filter((version) => version !== undefined))
   const others = listed.filter((_, at) => versions[at] === undefined).map(namedPinOf)
-  return published === undefined ? others : [...others, { ...versionPin(published.current), published }]
+  return published === undefined ? others : [...others, publishedPin(published)]
 }
 
 async function* query (
   { client, signal, backup, listPins = backup?.listPins }: PinSource,
-  filter: SelectionRequest
+  filter: SelectionRequest & PinSearch
 ): AsyncGenerator<NamedPin> {
   const groups = new Map<string, JsonObject[]>()
   for await (const json of listPins?.(filter) ?? client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
@@ -76,11 +99,16 @@ async function* query (
   for (const group of groups.values()) yield* await combined(group)
 }
 
+export type NameFilter = { readonly name: string } | { readonly namePrefix: string }
+
+/**
+ * Returns a name that a user has typed, up to and including its first slash. The rest may be a path with hidden file
+ * names, so a lookup sends only this part, and selects among the results.
+ */
+export const firstSegment = (text: string): string => text.replace(/(?<=\/).*/s, '')
+
 /** Lists all files and published names, or those with one name or prefix. */
-export async function* namedPins (
-  context: PinSource,
-  filter?: { readonly name: string } | { readonly namePrefix: string }
-): AsyncGenerator<NamedPin> {
+export async function* namedPins (context: PinSource, filter?: NameFilter): AsyncGenerator<NamedPin> {
   if (filter === undefined) return yield* query(context, {})
   const ofVersions = 'name' in filter
     ? { name: versionPrefix + filter.name }
@@ -95,11 +123,26 @@ export async function allVersions (context: PinSource): Promise<readonly NameVer
   return pins.flatMap(({ published }) => published?.versions ?? [])
 }
 
-/** Looks up the pin of a CID. If the CID is not pinned, returns an entry without a name or a date. */
-export async function pinOf ({ client, signal, backup }: PinSource, cid: string): Promise<NamedPin> {
+async function findPin ({ client, signal, backup }: PinSource, cid: string): Promise<NamedPin | undefined> {
   for await (const pin of backup?.listPins({}) ?? []) if (pin['cid'] === cid) return namedPinOf(pin)
   const pin = backup === undefined ? await client.allocation(cid, { signal }).catch(absent) : undefined
-  return namedPinOf(pin ?? { cid })
+  return pin && namedPinOf(pin)
+}
+
+/** Looks up the pin of a CID. If the CID is not pinned, returns an entry without a name or a date. */
+export const pinOf = async (context: PinSource, cid: string): Promise<NamedPin> =>
+  await findPin(context, cid) ?? namedPinOf({ cid })
+
+/** Returns the version that has this CID or this content, or else the pin with this CID, if there is one. */
+export async function pinAround (context: PinSource, cid: string): Promise<NamedPin | undefined> {
+  const pin = await findPin(context, cid)
+  if (pin !== undefined && !pin.name.startsWith(versionPrefix)) return pin
+  const filter = pin === undefined ? { namePrefix: versionPrefix, search: cid } : { name: pin.name }
+  const found = (await toArray(query(context, filter))).flatMap(({ published }) =>
+    (published?.versions ?? []).filter((version) => version.cid === cid || version.content === cid)
+      .map((version) => versionPin(version, published))
+  )
+  return found.find(isEncrypted) ?? found[0] ?? pin
 }
 
 export interface Target {
@@ -107,8 +150,10 @@ export interface Target {
   readonly path: string
   /** The pin that the argument selects. Set only if the argument was a name. */
   readonly pin?: NamedPin | undefined
+  /** The encrypted pin that `path` leads into. Set only if the argument was a CID. */
+  readonly around?: NamedPin | undefined
   /** Reads `path` and the paths below it. Set only if the token cannot read content by CID. */
   readonly reader?: Pick<JsonClient, 'content'> | undefined
 }
 
-export const isEncrypted = (pin: NamedPin | undefined): boolean => pin?.version?.recipientsHash !== undefined
+export const isEncrypted = (pin: NamedPin | undefined): boolean => pin?.mark !== undefined

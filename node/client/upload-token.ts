@@ -9,7 +9,7 @@ import { hasStatus } from '../../src/api/errors.ts'
 import { statusLineType } from '../../src/api/http/stream.ts'
 import { usersPrefix } from '../../src/content/versions/syntax.ts'
 import type { ClientContext } from './context.ts'
-import { type NamedPin, type PinSource, storedPath, versionPin } from './named-pins.ts'
+import { type NamedPin, type NameFilter, type PinSource, publishedPin, storedPath } from './named-pins.ts'
 
 export const isForbidden = (error: unknown): boolean => hasStatus(error, 403)
 
@@ -35,15 +35,17 @@ export const isUploadOnly = async (context: ClientContext, name: string): Promis
     throw error
   })
 
-/** Lists the published names that the token can read. With `filter`, lists only the name that it specifies. */
+/** Lists the published names that the token can read, and that match `filter` and `isWanted`. */
 export async function* ownNames (
   { client, signal }: PinSource,
-  filter?: { readonly name: string }
+  filter: NameFilter = { namePrefix: '' },
+  isWanted: (name: string) => boolean = () => true
 ): AsyncGenerator<NamedPin> {
-  const names = nameCalls(client)
-  for await (const { name } of names.list({ prefix: filter?.name, signal })) {
-    const published = filter === undefined || name === filter.name ? await names.get(name, { signal }) : undefined
-    if (published !== undefined) yield { ...versionPin(published.current), published }
+  const [names, prefix] = [nameCalls(client), 'name' in filter ? filter.name : filter.namePrefix]
+  for await (const { name } of names.list({ prefix: prefix || undefined, signal })) {
+    const isMatch = ('namePrefix' in filter || name === prefix) && isWanted(name)
+    const published = isMatch ? await names.get(name, { signal }) : undefined
+    if (published !== undefined) yield publishedPin(published)
   }
 }
 

@@ -1,13 +1,20 @@
 /** The flags with which a command reads encrypted files. */
-import type { Decryption } from '../../../src/content/encryption/cipher.ts'
-import { isEncrypted, type NamedPin } from '../../client/named-pins.ts'
-import { repeated, toggle, UsageError, type Values } from './command.ts'
+import { printable } from '../../../src/base/encoding/printable.ts'
+import { ageHeader, type Decryption } from '../../../src/content/encryption/cipher.ts'
+import { useIdentities } from '../../client/name-keys.ts'
+import { isEncrypted, type Target } from '../../client/named-pins.ts'
+import { type CtlContext, repeated, toggle, UsageError, type Values } from './command.ts'
 
 export const decryptFlags = {
   identity: repeated('file', 'decrypt with the age keys in this file; can be repeated', 'i'),
   ciphertext: toggle('return the files of an encrypted name as they are stored, for `age --decrypt`')
 } as const
 type Flags = Values<typeof decryptFlags>
+
+/** The flag of the commands that read only file names. */
+export const namesIdentityFlag = {
+  identity: repeated('file', 'read hidden file names with the age keys in this file; needed once on each computer', 'i')
+} as const
 
 /** Reads the key files. Returns undefined without `--identity`. */
 export async function decryptionOf (
@@ -18,16 +25,53 @@ export async function decryptionOf (
   return await (await import('../../folders/disk/encryption.ts')).decryptionWith(identity)
 }
 
-/** Throws unless the flags say how to read an encrypted version, or if `--ciphertext` would return plaintext. */
+/** Reads the key files, with which the command can then open hidden file names. */
+export async function useIdentityFlag (
+  context: CtlContext & { readonly flags: Pick<Flags, 'identity'> }
+): Promise<Decryption | undefined> {
+  const decryption = await decryptionOf(context.flags)
+  useIdentities(context, decryption)
+  return decryption
+}
+
+/** Throws unless the flags say how to read encrypted content, or if `--ciphertext` would return a plaintext version. */
 export function requireDecryptFlags (
   { identity, ciphertext }: Flags,
-  pin: NamedPin | undefined,
+  target: Target,
   remedy = 'To decrypt it, add --identity KEYFILE. To get the encrypted files instead, add --ciphertext'
 ): void {
-  if (pin?.version === undefined) return
-  const name = JSON.stringify(pin.name)
+  const pin = target.pin ?? target.around
+  if (pin === undefined) return
+  const name = JSON.stringify(pin.name || pin.cid)
   if (isEncrypted(pin) && identity.length === 0 && !ciphertext) throw new UsageError(`${name} is encrypted. ${remedy}`)
-  if (!isEncrypted(pin) && ciphertext) {
+  if (pin.version !== undefined && !isEncrypted(pin) && ciphertext) {
     throw new UsageError(`this version of ${name} is not encrypted. Read it without --ciphertext`)
+  }
+}
+
+/**
+ * Returns a function that passes the content of files on, and warns of the first one in the age format. Content without
+ * a mark may be encrypted too, as after `add --encrypt-to`. Returns undefined if the flags or a version rule that out.
+ */
+export function ciphertextWarning (
+  { err, flags }: Pick<CtlContext, 'err'> & { readonly flags: Flags },
+  { pin }: Target
+): Decryption['decrypt'] | undefined {
+  if (flags.identity.length > 0 || flags.ciphertext || pin?.version !== undefined) return undefined
+  let hasWarned = false
+  return async function* (content, name) {
+    let start = ''
+    for await (const chunk of content) {
+      start += String.fromCharCode(...chunk.subarray(0, ageHeader.length - start.length))
+      if (start === ageHeader && !hasWarned) {
+        hasWarned = true
+        err(
+          `warning: ${
+            printable(name)
+          } is encrypted with age, and was not decrypted. Add --identity KEYFILE to decrypt it\n`
+        )
+      }
+      yield chunk
+    }
   }
 }

@@ -2,7 +2,8 @@
 import { basename, resolve } from 'node:path'
 import { nameNotFound } from '../../../src/content/versions/names.ts'
 import type { ClientContext } from '../../client/context.ts'
-import { isEncrypted, storedPath, versionPin } from '../../client/named-pins.ts'
+import { useIdentities } from '../../client/name-keys.ts'
+import { isEncrypted, publishedPin, storedPath } from '../../client/named-pins.ts'
 import { findName } from '../../client/send-version.ts'
 import { nameReader, usesUploadToken } from '../../client/upload-token.ts'
 import { UsageError } from '../../system/usage-error.ts'
@@ -40,7 +41,7 @@ async function requestOf (
   const name = nameOf(options)
   const published = await findName(context, name)
   if (published === undefined) throw nameNotFound(name)
-  const pin = { ...versionPin(published.current), published }
+  const pin = publishedPin(published)
   if (isEncrypted(pin) && identity.length === 0) {
     throw new UsageError(`${JSON.stringify(name)} is encrypted. Give the path of a key file as the option identity`)
   }
@@ -81,6 +82,7 @@ export async function updateFolder (
 ): Promise<FolderResult> {
   const [context, { command }] = [contextOf(cluster, options), options]
   const request = command?.request ?? await requestOf(context, folder, options)
+  useIdentities(context, request.decryption)
   const [path, { pin }] = [await updatedPath(context, request), request.target]
   command?.onPath(path)
   const [incoming, bar] = [[] as FolderChange[], command ? undefined : context.progress?.(undefined, 'receiving')]

@@ -93,7 +93,7 @@ export class DownloadBase {
    */
   static async open (
     context: ClientContext,
-    { pin, path: source }: Target,
+    { around, pin = around, path: source }: Target,
     path: string,
     { decryption, isDryRun = false, temporary }: BaseOptions
   ): Promise<DownloadBase | undefined> {
@@ -101,7 +101,7 @@ export class DownloadBase {
     if (pin === undefined || isEncrypted(pin) !== (decryption !== undefined)) return undefined
     const state = source === storedPath(pin) && context.backup === undefined ? pin.published : undefined
     if (state === undefined && decryption === undefined) return undefined
-    const key = { name: pin.name, path: realDestination(path), state }
+    const key = { name: pin.name || pin.cid, path: realDestination(path), state }
     const store = await RecordStore.open(context, key, temporary ?? key.path)
     const { record, damage } = store
     if (damage !== undefined) note(context, `warning: the record of this folder in ${damage}`)

@@ -4,10 +4,11 @@ import { toArray } from '../../../src/base/async/to-array.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import { type FileMetadata, unixFsNode } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import { inlineBlock } from '../../../src/model/blocks/block.ts'
-import { type ContentSource, peek, sourceOf, whileReading } from '../../client/content-source.ts'
+import { type ContentSource, peek, whileReading } from '../../client/content-source.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { isEncrypted, type NamedPin, namedPins, storedPath, type Target, versionPin } from '../../client/named-pins.ts'
 import { blocksBelow } from '../../client/stored-blocks.ts'
+import { targetSource } from '../../client/target-source.ts'
 import { nameReader, ownNames } from '../../client/upload-token.ts'
 import type { Decrypt } from '../disk/encryption.ts'
 import { digestOf, linkTargetOf } from '../disk/files.ts'
@@ -26,6 +27,7 @@ export interface Recorded {
 export class StoredCopies {
   readonly #context: ClientContext
   readonly #target: Target
+  readonly #source: ContentSource
   readonly #decrypt: Decrypt | undefined
   #others: Promise<readonly NamedPin[]> | undefined
   /** The versions that could not be read. They are not asked again, because each request could wait for a timeout. */
@@ -34,6 +36,7 @@ export class StoredCopies {
   constructor (context: ClientContext, target: Target, decrypt: Decrypt | undefined) {
     this.#context = context
     this.#target = target
+    this.#source = targetSource(context, target)
     this.#decrypt = decrypt
   }
 
@@ -47,9 +50,8 @@ export class StoredCopies {
 
   /** Returns the stored mode and mtime if a local file or link has the content of `entry`, and otherwise undefined. */
   async compare (local: LocalEntry, entry: StoredEntry, recorded?: Recorded): Promise<FileMetadata | undefined> {
-    const { reader, pin } = this.#target
     if (recorded?.cid === entry.cid) return recorded.isUnchanged ? await this.#metadataOf(entry) : undefined
-    return await this.#compare(local, entry, sourceOf(this.#context, reader), pin, 0)
+    return await this.#compare(local, entry, this.#source, this.#target.pin, 0)
   }
 
   /** Returns true if a stored file has the recorded plaintext in a new ciphertext, as after a change of keys. */
@@ -57,7 +59,7 @@ export class StoredCopies {
     const decrypt = this.#decrypt
     if (decrypt === undefined || cid === recorded.cid) return false
     return await whileReading(this.#context.signal, async (signal) => {
-      const node = await sourceOf(this.#context, this.#target.reader).node(source, { signal, timeout: 0 })
+      const node = await this.#source.node(source, { signal, timeout: 0 })
       return node.kind === 'file' && await digestOf(decrypt(node.content, relative || 'the file')) === recorded.digest
     })
   }
@@ -70,7 +72,11 @@ export class StoredCopies {
     const compared = new Set([cid])
     for (const other of await (this.#others ??= this.#otherVersions(pin))) {
       if (this.#unreadable.has(other)) continue
-      const [from, source] = [sourceOf(this.#context, reader && nameReader(client, other)), storedPath(other) + inside]
+      const from = targetSource(this.#context, {
+        pin: { ...other, hasSecretPaths: other.hasSecretPaths === true || pin.hasSecretPaths },
+        reader: reader && nameReader(client, other)
+      })
+      const source = storedPath(other) + inside
       const found = await peek(from, source, { signal }).catch((error: unknown) => {
         signal.throwIfAborted()
         if (errorCodeOf(error) === 'path_not_found' || this.#unreadable.has(other)) return
@@ -80,7 +86,7 @@ export class StoredCopies {
       if (found === undefined || found.kind === 'directory' || compared.has(found.cid)) continue
       compared.add(found.cid)
       // With other recipients, the user may no longer have the key to that copy.
-      if (found.cid === recorded?.cid && other.version?.recipientsHash === pin.version?.recipientsHash) {
+      if (found.cid === recorded?.cid && other.mark?.recipientsHash === pin.mark?.recipientsHash) {
         if (recorded.isUnchanged) return true
         continue
       }
@@ -101,7 +107,7 @@ export class StoredCopies {
     if (pin === undefined || (storesMode !== true && !storesMtime)) return {}
     if (reader !== undefined) {
       return await whileReading(this.#context.signal, async (signal) => {
-        const node = await sourceOf(this.#context, reader).node(source, { signal, timeout: 0 })
+        const node = await this.#source.node(source, { signal, timeout: 0 })
         return node.kind === 'file' ? { mode: node.mode, mtime: node.mtime } : {}
       })
     }
@@ -119,7 +125,7 @@ export class StoredCopies {
     }
     const state = pins.find((pin) => pin.published !== undefined)?.published
     const versions = state === undefined ? [] : (await this.#context.backup?.withEarlier(state) ?? state).versions
-    const byContent = new Map(versions.map((each) => [each.content, versionPin(each)]))
+    const byContent = new Map(versions.map((each) => [each.content, versionPin(each, { versions })]))
     byContent.delete(version.content)
     return [...byContent.values()]
   }

@@ -4,10 +4,11 @@ import { basename, dirname, join } from 'node:path'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Decryption } from '../../../src/content/encryption/cipher.ts'
-import { peek, sourceOf } from '../../client/content-source.ts'
+import { peek } from '../../client/content-source.ts'
 import type { ClientContext } from '../../client/context.ts'
 import type { Target } from '../../client/named-pins.ts'
 import { note } from '../../client/notes.ts'
+import { targetSource } from '../../client/target-source.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
 import { quoted } from '../../system/shell.ts'
 import { UsageError } from '../../system/usage-error.ts'
@@ -40,6 +41,8 @@ export interface UpdateRequest {
   readonly emptyTrash: boolean
   readonly timeout: number | undefined
   readonly decryption: Decryption | undefined
+  /** Without `decryption`, receives the content of each file that is downloaded, and passes it on. */
+  readonly inspect?: Decryption['decrypt'] | undefined
 }
 
 const isFolderAt = (path: string): boolean => localEntryAt(path)?.stats.isDirectory() === true
@@ -57,7 +60,7 @@ async function destinationOf (context: ClientContext, request: UpdateRequest, is
   if (!isFolder) return inner
   const hasInner = isFolderAt(inner) || interruptedDownloads(inner, origin).length > 0
   if (!hasInner || /[/\\]\.$/.test(output)) return output
-  const root = await sourceOf(context, target.reader).node(target.path, { signal: context.signal, timeout })
+  const root = await targetSource(context, target).node(target.path, { signal: context.signal, timeout })
   const present = new Set(await namesIn(output))
   const stored = root.kind === 'directory' ? await toArray(root.entries) : []
   const common = stored.map((entry) => entry.name).filter((each) => present.has(each))
@@ -99,7 +102,7 @@ async function trashOf (context: ClientContext, name: string | undefined, given:
 /** Returns the path that an update changes, after moving an interrupted download there. */
 export async function updatedPath (context: ClientContext, request: UpdateRequest): Promise<string> {
   const { target, timeout, dryRun } = request
-  const { kind } = await peek(sourceOf(context, target.reader), target.path, { signal: context.signal, timeout })
+  const { kind } = await peek(targetSource(context, target), target.path, { signal: context.signal, timeout })
   const isFolder = kind === 'directory'
   let path = await destinationOf(context, request, isFolder)
   // A folder that does not exist yet cannot be created as `FOLDER/.`.
@@ -129,7 +132,7 @@ export interface UpdateResult {
 export async function updateInPlace (
   context: ClientContext,
   path: string,
-  { target, timeout, decryption, dryRun: isDryRun, overwrite, emptyTrash }: UpdateRequest,
+  { target, timeout, decryption, dryRun: isDryRun, overwrite, emptyTrash, inspect }: UpdateRequest,
   events: Pick<UpdaterOptions, 'onOutcome' | 'onBytes'>
 ): Promise<UpdateResult> {
   const [{ signal }, decrypt, byPath] = [context, decryption?.decrypt, target.reader !== undefined]
@@ -147,9 +150,9 @@ export async function updateInPlace (
     decide: async (local, entry) => await decide(copies, local, entry, overwrite, base)
   })
   try {
-    const options = { signal, timeout, decrypt, byPath, updater, base }
+    const options = { signal, timeout, decrypt: decrypt ?? inspect, byPath, updater, base }
     const deviations = [
-      ...await download(sourceOf(context, target.reader), target.path, path, options),
+      ...await download(targetSource(context, target), target.path, path, options),
       ...updater.deviations
     ]
     const renamed = new Set(deviations.flatMap((each) => each.kind === 'renamed' ? [join(each.path)] : []))

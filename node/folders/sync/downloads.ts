@@ -10,9 +10,10 @@ import type { NameVersion } from '../../../src/content/versions/names.ts'
 import { agreedModes } from '../../../src/features/folders/modes.ts'
 import type { ReceivedEntry } from '../../../src/features/folders/record.ts'
 import type { Incoming } from '../../../src/features/folders/types.ts'
-import { sourceOf, whileReading } from '../../client/content-source.ts'
+import { whileReading } from '../../client/content-source.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { storedPath, versionPin } from '../../client/named-pins.ts'
+import { targetSource } from '../../client/target-source.ts'
 import { nameReader, usesUploadToken } from '../../client/upload-token.ts'
 import type { Decrypt } from '../disk/encryption.ts'
 import { digesting, onDisk } from '../disk/files.ts'
@@ -64,7 +65,7 @@ export async function downloadFiles (
   if (downloads.length === 0) return []
   const pin = versionPin(version)
   const reader = await usesUploadToken(context, version.name) ? nameReader(context.client, pin) : undefined
-  const source = sourceOf(context, reader)
+  const source = targetSource(context, { pin, reader })
   const total = downloads.reduce((sum, { node }) => sum + (node instanceof StoredNode ? node.size : 0), 0)
   const bar = context.progress?.(total, 'receiving')
   const [partials, running, done] = [new Set<string>(), new Set<Promise<unknown>>(), [] as Download[]]

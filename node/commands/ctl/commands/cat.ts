@@ -1,10 +1,10 @@
 /** `ipfs-cluster-ctl cat`. */
-import { sourceOf } from '../../../client/content-source.ts'
 import type { Target } from '../../../client/named-pins.ts'
+import { targetSource } from '../../../client/target-source.ts'
 import type { Decrypt } from '../../../folders/disk/encryption.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, type CtlContext, UsageError } from '../command.ts'
-import { decryptFlags, decryptionOf, requireDecryptFlags } from '../decrypt-flags.ts'
+import { ciphertextWarning, decryptFlags, requireDecryptFlags, useIdentityFlag } from '../decrypt-flags.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
 import { namesNote, resolveReadable } from '../lookup/resolve.ts'
 import { explainUnreadable } from '../lookup/unavailable.ts'
@@ -15,7 +15,7 @@ import { explainUnreadable } from '../lookup/unavailable.ts'
  */
 export async function printFile (
   context: CtlContext,
-  { path, pin, reader }: Target,
+  target: Target,
   { argument, remedy, timeout, decrypt }: {
     readonly argument: string,
     readonly remedy: string,
@@ -23,8 +23,9 @@ export async function printFile (
     readonly decrypt: Decrypt | undefined
   }
 ): Promise<void> {
-  const explain = async (error: unknown) => await explainUnreadable(context, 'cat', error, { path, pin }, argument)
-  const node = await sourceOf(context, reader).node(path, { signal: context.signal, timeout }).catch(explain)
+  const { path, pin } = target
+  const explain = async (error: unknown) => await explainUnreadable(context, 'cat', error, target, argument)
+  const node = await targetSource(context, target).node(path, { signal: context.signal, timeout }).catch(explain)
   if (node.kind !== 'file') {
     throw new UsageError(`${pin === undefined ? path : argument} is a ${node.kind}, not a file. ${remedy}`)
   }
@@ -41,7 +42,7 @@ export const cat = command({
   usage: '<NAME|CID>[/path]…',
   description: `Prints the contents of files in the cluster or in a backup, in the given order.
 
-An encrypted name needs --identity or --ciphertext. A damaged file is printed up to the damage, so check the exit code.`,
+An encrypted name, and a pin with files from one, needs --identity or --ciphertext. A damaged file is printed up to the damage, so check the exit code.`,
   notes: namesNote,
   examples: [
     ['cat notes.txt', 'print a file'],
@@ -54,12 +55,16 @@ An encrypted name needs --identity or --ciphertext. A damaged file is printed up
   flags: catFlags,
   ...readingBackup<typeof catFlags>(async (context) => {
     const { args, flags } = context
-    const decrypt = (await decryptionOf(flags))?.decrypt
-    const options = { decrypt, timeout: timeoutOf(flags), remedy: 'Use the get command' }
+    const decrypt = (await useIdentityFlag(context))?.decrypt
+    const options = { timeout: timeoutOf(flags), remedy: 'Use the get command' }
     const targets = await resolveReadable(context, args.length === 0 ? [''] : args)
-    for (const { pin } of targets) requireDecryptFlags(flags, pin)
+    for (const target of targets) requireDecryptFlags(flags, target)
     for (const [at, target] of targets.entries()) {
-      await printFile(context, target, { ...options, argument: args[at] ?? '' })
+      await printFile(context, target, {
+        ...options,
+        argument: args[at] ?? '',
+        decrypt: decrypt ?? ciphertextWarning(context, target)
+      })
     }
   })
 })

@@ -1,19 +1,22 @@
 /** `ipfs-cluster-ctl get`. */
-import { lstat, rm, writeFile } from 'node:fs/promises'
+import { lstat } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { safeFileName } from '../../../../src/content/ipfs/dag/portable-names.ts'
-import { sourceOf } from '../../../client/content-source.ts'
+import { type ContentSource, sourceOf } from '../../../client/content-source.ts'
 import { storedPath, type Target } from '../../../client/named-pins.ts'
+import { note } from '../../../client/notes.ts'
+import { nameCipherOfPin, splitInside, targetSource } from '../../../client/target-source.ts'
 import { requireOutsideRecords } from '../../../folders/receive/create.ts'
 import { DownloadBase, isCopyOf } from '../../../folders/receive/download-base.ts'
 import { download } from '../../../folders/receive/download.ts'
 import type { Deviation } from '../../../folders/receive/entry.ts'
 import { createNew } from '../../../folders/receive/new-file.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
-import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
-import { decryptFlags, decryptionOf, requireDecryptFlags } from '../decrypt-flags.ts'
+import { command, type CommandContext, isForPerson, text, toggle, UsageError } from '../command.ts'
+import { ciphertextWarning, decryptFlags, requireDecryptFlags, useIdentityFlag } from '../decrypt-flags.ts'
 import { requireExact } from '../download/report.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
 import { namesNote, resolveReadable } from '../lookup/resolve.ts'
@@ -39,21 +42,25 @@ const newNameOf = ({ path, pin }: Target, extension = ''): string =>
 const originOf = ({ path, pin }: Target): string =>
   pin === undefined ? path : `${pin.name || pin.cid}/${path.slice(storedPath(pin).length)}`
 
-/**
- * Returns the path to export as a CAR file. For a version, the path starts at the CID of the content, so that the CAR
- * file does not include the root block of the version.
- */
-const carPath = ({ path, pin }: Target): string =>
-  pin?.version === undefined ? path : path.replace(storedPath(pin), `/ipfs/${pin.version.content}`)
-
-async function saveCar (body: AsyncIterable<Uint8Array>, file: string, signal: AbortSignal): Promise<void> {
+/** Returns the source for a download. Without the key, `--ciphertext` also leaves the file names as they are stored. */
+async function sourceFor (context: CommandContext<typeof getFlags>, target: Target): Promise<ContentSource> {
+  const pin = target.pin ?? target.around
+  const isWhole = pin !== undefined && (splitInside(pin, target.path)?.[1].length ?? 0) === 0
   try {
-    await writeFile(file, body, { signal, flush: true })
-  } catch (cause) {
-    await rm(file, { force: true })
-    throw new Error(`the CAR file is incomplete, and was not saved: ${errorText(cause)}`, { cause })
+    if (context.flags.ciphertext && isWhole) await nameCipherOfPin(context, pin)
+    return targetSource(context, target)
+  } catch (error) {
+    if (errorCodeOf(error) !== 'names_hidden') throw error
+    note(context, `warning: any file names and link targets are saved encrypted, because ${errorText(error)}`)
+    return sourceOf(context, target.reader)
   }
 }
+
+/** The record of a version is not encrypted, so a download that decrypts takes only the content from its CID. */
+const toDecrypt = (target: Target): Target =>
+  target.around?.version !== undefined && target.path === `/ipfs/${target.around.cid}`
+    ? { ...target, path: storedPath(target.around) }
+    : target
 
 const getFlags = {
   output: text(
@@ -86,8 +93,9 @@ With --update, -o names the folder to update. Missing files are added, and a fil
 Any other file that differs is kept and listed, and the exit code is 1. In a folder that publishes with --merge, a file is also
 replaced if someone else has replaced it in the name, and it goes to .pinswarm/trash for 30 days. No local file is deleted, and no symbolic link is followed.
 
-An encrypted name needs --identity, or --ciphertext, which does not work with --update. A file that cannot be decrypted
-completely is not saved, and is listed. A folder that was decrypted is never published as plaintext.
+An encrypted name, and a pin with files from one, needs --identity, or --ciphertext, which does not work with --update. A file that cannot be decrypted
+completely is not saved, and is listed. A folder that was decrypted is never published as plaintext. With --ciphertext,
+hidden file names are decrypted if this computer has their key. A CAR file includes that key, encrypted to the recipients.
 
 With --backup, \`ls\` lists the files of a backup, and \`name log\` all versions of a name with their dates. For a file that was
 removed before the last backup, add --snapshot.`,
@@ -119,23 +127,32 @@ removed before the last backup, add --snapshot.`,
     if (flags.update && flags.ciphertext) {
       throw new UsageError('--update cannot be combined with --ciphertext, which could replace readable files')
     }
-    const decryption = await decryptionOf(flags)
-    const decrypt = decryption?.decrypt
-    const [target] = await resolveReadable(context, args)
-    if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
+    const decryption = await useIdentityFlag(context)
+    const [given] = await resolveReadable(context, args)
+    if (given === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
+    const [target, inspect] = [decryption === undefined ? given : toDecrypt(given), ciphertextWarning(context, given)]
+    const decrypt = decryption?.decrypt ?? inspect
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
     const updateRemedy = flags.update ? 'To update a folder from it, add --identity KEYFILE' : undefined
-    requireDecryptFlags(flags, target.pin, isCar ? 'To save its encrypted blocks, add --ciphertext' : updateRemedy)
+    requireDecryptFlags(flags, target, isCar ? 'To save its encrypted blocks, add --ciphertext' : updateRemedy)
     const explain = async (error: unknown) => await explainUnreadable(context, 'get', error, target, args[0])
     if (flags.update) {
       const { runUpdate } = await import('../download/update.ts')
       // `get CID/path` keeps the last segment as it is, wherever the system allows that.
-      const name = target.pin === undefined && process.platform !== 'win32' ? nameOf(target.path) : newNameOf(target)
-      return await runUpdate(context, { ...flags, target, name, origin: originOf(target), timeout, decryption })
+      const name = target.pin === undefined && process.platform !== 'win32' ? nameOf(given.path) : newNameOf(given)
+      return await runUpdate(context, {
+        ...flags,
+        target,
+        name,
+        origin: originOf(target),
+        timeout,
+        decryption,
+        inspect
+      })
         .catch(explain)
     }
-    const source = sourceOf(context, target.reader)
-    const openCar = async () => await source.car(carPath(target), { signal, timeout })
+    const cars = async () => await import('../download/car.ts')
+    const openCar = async () => await (await cars()).openCar(context, target, timeout)
     if (wanted === '-') {
       const remedy = 'Give a path to -o, or use --format car'
       if (!isCar) return await printFile(context, target, { argument: args[0] ?? '', remedy, timeout, decrypt })
@@ -153,12 +170,14 @@ removed before the last backup, add --snapshot.`,
       )
     }
     const path = isNew && isInside ? join(wanted, newNameOf(target, isCar ? '.car' : '')) : wanted
-    const name = !isNew && isInside ? nameOf(target.path) : undefined
+    const name = !isNew && isInside ? nameOf(given.path) : undefined
     requireOutsideRecords(join(path, name ?? ''))
     const save = async (to: string): Promise<readonly Deviation[]> => {
-      if (isCar) return await saveCar(await openCar(), to, signal).then(() => [])
+      if (isCar) return await (await cars()).saveCar(await openCar(), to, signal).then(() => [])
       const [byPath, { overwrite }] = [target.reader !== undefined, flags]
-      const base = await DownloadBase.open(context, target, path, { decryption, temporary: to })
+      const source = await sourceFor(context, target)
+      const rootIn = (folder: string): string => name === undefined ? folder : join(folder, name)
+      const base = await DownloadBase.open(context, target, rootIn(path), { decryption, temporary: rootIn(to) })
       const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name, base, overwrite })
       // This flushes the files, so the folder gets its name only once they would survive a power loss.
       await base?.save()

@@ -6,6 +6,7 @@ import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { stateTexts } from '../../../../src/api/overview/phrases.ts'
 import { readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson } from '../command.ts'
+import { useIdentityFlag } from '../decrypt-flags.ts'
 import { formatDate, table, wrapped } from '../format/table.ts'
 import type { Item } from '../listing/items.ts'
 import { type Context, flags, Listing } from '../listing/listing.ts'
@@ -80,7 +81,7 @@ async function print (context: Context, listing: Listing, argument: string | und
     for await (const item of listing.of(argument)) {
       count++
       if (out.encoding === 'json') {
-        const { stored, time, own, ...rest } = item
+        const { stored, time, own, pin: _, ...rest } = item
         const { copies = null, minimum = null, state = own?.state ?? 'unknown', single_host: singleHost, waiting } =
           stored ?? {}
         listing.clear()
@@ -116,6 +117,8 @@ A published name has one row, which reads /name/NAME if a file has that name too
 
 On a terminal, the state "waiting" means that a file lacks copies only because a portable machine is away. Other output calls it at risk.
 
+An encrypted name can have hidden file names. To list them on another computer than the one that created it, give --identity once.
+
 --search compares the names of whole files and folders. With -r, it also reads every folder, and shows its progress. Ctrl-C then prints the results so far.`,
   examples: [
     ['ls', 'list all files'],
@@ -127,6 +130,7 @@ On a terminal, the state "waiting" means that a file lacks copies only because a
   flags,
   ...readingBackup<typeof flags>(async (context) => {
     const { args: [argument], flags: { search, recursive }, err, backup } = context
+    await useIdentityFlag(context)
     const listing = new Listing(context)
     const readsFolders = recursive || (argument !== undefined && search !== '')
     const timer = readsFolders ? setInterval(() => listing.showProgress(), progressInterval) : undefined

@@ -6,7 +6,7 @@ import { replicationApi } from '../../../../src/api/definitions/replication.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { type InventoryFile, maxCheckedFiles } from '../../../../src/features/repair/inventory/report.ts'
-import { type NamedPin, storedPath, type Target } from '../../../client/named-pins.ts'
+import { isEncrypted, type NamedPin, storedPath, type Target } from '../../../client/named-pins.ts'
 import { nameReader } from '../../../client/upload-token.ts'
 import type { CtlContext } from '../command.ts'
 import { selectorsOf } from '../lookup/resolve.ts'
@@ -27,7 +27,9 @@ export interface Item {
   readonly version?: string | undefined
   /** The number of versions that conflict with the current one, if the item is part of that current version. */
   readonly conflicts?: number | undefined
-  /** Set if the item is part of an encrypted version. Its size is then that of the ciphertext. */
+  /** The pin with whose key the file names below the item are read. */
+  readonly pin: NamedPin | undefined
+  /** Set if the item is part of an encrypted version or pin. Its size is then that of the ciphertext. */
   readonly encrypted?: true
   /** Set with an upload token, which learns the state of its names but not their copies, and cannot read by CID. */
   readonly own?: { readonly state: InventoryFile['state'], readonly reader: Target['reader'], readonly path: string }
@@ -66,7 +68,16 @@ export async function itemsOf (
     (pin): Item => {
       const stored = files.get(pin.cid)
       const { cid, time, version, published } = pin
-      const item = { cid, name: selectorOf(pin), time, kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
+      const item = {
+        cid,
+        name: selectorOf(pin),
+        time,
+        kind: stored?.kind ?? null,
+        size: stored?.size ?? null,
+        stored,
+        pin,
+        ...isEncrypted(pin) && { encrypted: true } as const
+      }
       if (version === undefined) return item
       // The inventory has the kind and size of the content only for a current version, which it marks with `named`. For
       // any other version, use the size from the version record.
@@ -76,7 +87,6 @@ export async function itemsOf (
         ...content,
         cid: version.content,
         version: cid,
-        ...version.recipientsHash !== undefined && { encrypted: true },
         ...published && { conflicts: published.conflicts.length }
       }
     }
@@ -100,7 +110,8 @@ export async function ownItem ({ client, signal }: Context, pin: NamedPin): Prom
     time,
     version: cid,
     conflicts: published?.conflicts.length,
-    ...version?.recipientsHash !== undefined && { encrypted: true },
+    pin,
+    ...isEncrypted(pin) && { encrypted: true },
     own: { state, reader: nameReader(client, pin), path: storedPath(pin) }
   }
 }

@@ -6,15 +6,25 @@ import { errorText } from '../../../../src/base/component.ts'
 import { readContentName } from '../../../../src/base/encoding/content-name.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { folded } from '../../../../src/model/pin/name-matching.ts'
-import { sourceOf } from '../../../client/content-source.ts'
-import { type NamedPin, namedPins, pinOf, storedPath, type Target } from '../../../client/named-pins.ts'
+import { meets } from '../../../../src/model/pin/selection.ts'
+import {
+  firstSegment,
+  isEncrypted,
+  type NamedPin,
+  namedPins,
+  pinOf,
+  storedPath,
+  type Target
+} from '../../../client/named-pins.ts'
+import { targetSource } from '../../../client/target-source.ts'
 import { isForbidden, ownNames, usesUploadToken } from '../../../client/upload-token.ts'
 import { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, text, toggle } from '../command.ts'
+import { namesIdentityFlag } from '../decrypt-flags.ts'
 import { searchTimeout, timeoutOf } from '../flags/duration.ts'
 import { parseTarget } from '../ids.ts'
 import {
-  asStored,
+  asReadable,
   explainMissing,
   isName,
   matchNames,
@@ -28,12 +38,22 @@ import { collator, type Item, itemsOf, ownItem } from './items.ts'
 export const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),
   recursive: toggle('also list or search everything inside folders', 'r'),
+  ...namesIdentityFlag,
   searchTimeout,
   ...backupFlags
 } as const
 export type Context = CommandContext<typeof flags>
 
 const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlink' } as const
+
+/** Lists the pins whose names start with a text that the user has typed. */
+async function pinsBelow (context: Context, namePrefix: string): Promise<NamedPin[]> {
+  const pins: NamedPin[] = []
+  for await (const pin of namedPins(context, { namePrefix: firstSegment(namePrefix) })) {
+    if (meets({ namePrefix }, { name: pin.name, metadata: null })) pins.push(pin)
+  }
+  return pins
+}
 
 export class Listing {
   /** The number of folders that could not be read. */
@@ -103,15 +123,15 @@ export class Listing {
       return context.err('Several files have this name. Select one by its name in this list.\n')
     }
     if (match?.pins.length === 0) {
-      const below = await toArray(namedPins(context, { namePrefix: `${name}/` }))
+      const below = await pinsBelow(context, `${name}/`)
       if (`${name}/`.startsWith(publishedPrefix)) {
-        const namePrefix = `${name}/`.slice(publishedPrefix.length)
-        for await (const pin of namedPins(context, { namePrefix })) if (pin.published !== undefined) below.push(pin)
+        const pins = await pinsBelow(context, `${name}/`.slice(publishedPrefix.length))
+        for (const pin of pins) if (pin.published !== undefined) below.push(pin)
       }
       if (below.length > 0) return yield* this.#pins(below)
     }
     const given = match === undefined ? { path: parseTarget(argument) } : targetOf(context, argument, match)
-    const target = await asStored(context, given, timeoutOf(context.flags))
+    const target = await asReadable(context, given, timeoutOf(context.flags))
     const { root, segments } = readContentName(target.path)
     const isInside = (match?.segments ?? segments).length > 0
     const [found] = await itemsOf(context, [target.pin ?? await pinOf(context, root)])
@@ -122,7 +142,8 @@ export class Listing {
   async *#target (found: Item, target: Target, argument: string, isInside: boolean): AsyncGenerator<Item> {
     const context = this.#context
     const name = argument.replace(/\/+$/, '')
-    const item = { ...found, name }
+    const pin = target.pin ?? target.around
+    const item: Item = { ...found, name, pin, ...isEncrypted(pin) && { encrypted: true } }
     let file: Item | undefined = item
     try {
       if (isInside || mayBeFolder(item)) {
@@ -171,7 +192,7 @@ export class Listing {
   /** Yields the entries of a folder. If `path` is not a folder, yields nothing and returns the item for `path`. */
   async *#open (item: Item, path: string, isRecursive: boolean): AsyncGenerator<Item, Item | undefined> {
     const { signal } = this.#context
-    const node = await sourceOf(this.#context, item.own?.reader).node(path, {
+    const node = await targetSource(this.#context, { pin: item.pin, reader: item.own?.reader }).node(path, {
       signal,
       timeout: timeoutOf(this.#context.flags)
     })

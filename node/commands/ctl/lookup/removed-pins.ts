@@ -119,7 +119,9 @@ export async function cidsToErase (context: CtlContext, args: readonly string[])
   return args.map((text) => {
     const [match, other] = [matches.get(text), stored.get(text)]
     if (match === undefined) return parseCid(text)
-    const pins = match.pins.flatMap((each): readonly NamedPin[] => each.published?.versions.map(versionPin) ?? [each])
+    const pins = match.pins.flatMap((each): readonly NamedPin[] =>
+      each.published?.versions.map((version) => versionPin(version)) ?? [each]
+    )
     const pin = onlyPin({ ...context, needsId: true }, text, { ...match, pins }, listCommand)
     if (other === undefined || other.pins.length === 0 || other.segments.length > 0) return pin.cid
     throw new UsageError(

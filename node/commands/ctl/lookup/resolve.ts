@@ -14,15 +14,18 @@ import type { NameState, NameVersion } from '../../../../src/content/versions/na
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { hasId, tagLength } from '../../../../src/content/versions/version-ids.ts'
 import { isTime } from '../../../../src/content/versions/version-times.ts'
-import { sourceOf } from '../../../client/content-source.ts'
+import type { ClientContext } from '../../../client/context.ts'
 import {
+  firstSegment,
   type NamedPin,
   namedPins,
+  type NameFilter,
   type PinSource,
   storedPath,
   type Target,
   versionPin
 } from '../../../client/named-pins.ts'
+import { targetSource } from '../../../client/target-source.ts'
 import { type SelectionContext, selectVersionAt, versionForms } from '../../../client/version-at.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { didYouMean } from '../../cli/suggest.ts'
@@ -31,11 +34,12 @@ import { type CtlContext, UsageError } from '../command.ts'
 import { timeoutOf } from '../flags/duration.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseCid, parseTarget } from '../ids.ts'
+import { pinnedPath, storedContentPath, targetOfPath } from './encrypted-cids.ts'
 import { storedSpelling } from './stored-spelling.ts'
 
 export type NameContext = Pick<CtlContext, 'client' | 'signal'> & SelectionContext
 
-type ReadContext = NameContext & { readonly flags: { readonly searchTimeout: number } }
+type ReadContext = ClientContext & { readonly flags: { readonly searchTimeout: number } }
 
 type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
 
@@ -59,8 +63,8 @@ export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the 
 export const publishedPrefix = '/name/'
 const tagForm = new RegExp(`^[a-z\\d]{${tagLength},}$`, 'i')
 /**
- * The maximum number of names to query one by one. Each query scans the pinset on the peer, so for more names, one
- * complete listing is cheaper.
+ * The maximum number of separate queries. Each scans the pinset on the peer, so beyond this number, one complete
+ * listing is cheaper.
  */
 const maxQueries = 8
 const maxCandidates = 20
@@ -136,7 +140,11 @@ export const suggestionOr = (suggestion: string | undefined, advice: string): st
  * otherwise only `pin`. An empty tag selects `pin` itself.
  */
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
-  tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => hasId(cid, tag))
+  tag === ''
+    ? [pin]
+    : (pin.published?.versions.map((each) => versionPin(each, pin.published)) ?? [pin]).filter(({ cid }) =>
+      hasId(cid, tag)
+    )
 
 /**
  * When reading a backup, extends a published name with its versions from earlier snapshots, unless it already has a
@@ -150,18 +158,26 @@ async function withEarlierVersions ({ backup }: PinSource, pin: NamedPin, tag: s
 /**
  * Finds the pins that match each argument in `texts`. Names may contain slashes, so `a/b` can be a name, or the path
  * `b` in the pin `a`. The longest name that exists is used. Among names of that length, a time has the lowest priority.
+ * No request contains more of an argument than its first segment.
  */
 export async function matchNames (
   context: PinSource,
   texts: readonly string[],
-  list: (context: PinSource, filter?: { readonly name: string }) => AsyncIterable<NamedPin> = namedPins
+  list: (
+    context: PinSource,
+    filter: NameFilter | undefined,
+    isWanted: (name: string) => boolean
+  ) => AsyncIterable<NamedPin> = namedPins
 ): Promise<ReadonlyMap<string, Match>> {
   const wanted = texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors)
   const byName = new Map<string, NamedPin[]>(wanted.map(({ name }) => [name, []]))
   const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
-  const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
-  for (const filter of filters) {
-    for await (const pin of list(context, filter)) {
+  const filters = Array.from(
+    new Set(Array.from(names, firstSegment)),
+    (name): NameFilter => name.endsWith('/') ? { namePrefix: name } : { name }
+  )
+  for (const filter of filters.length > maxQueries || byName.has('') ? [undefined] : filters) {
+    for await (const pin of list(context, filter, (name) => names.has(name))) {
       byName.get(pin.name.normalize())?.push(pin)
       if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
     }
@@ -211,7 +227,7 @@ export function onlyPin (
   { pins, timed, segments, suggestion }: Match,
   listCommand?: string
 ): NamedPin {
-  if (timed !== undefined) return versionPin(selectVersionAt(context, timed.state, timed.time))
+  if (timed !== undefined) return versionPin(selectVersionAt(context, timed.state, timed.time), timed.state)
   const { err, program, backup } = context
   const sorted = pins.toSorted((one, other) => other.time - one.time)
   const [newest] = sorted
@@ -247,11 +263,19 @@ export function targetOf (context: NameContext, text: string, match: Match): Tar
   return { path: [storedPath(pin), ...match.segments].join('/'), pin }
 }
 
-/** Returns the target with its path in the Unicode form in which it is stored. */
-export const asStored = async (context: NameContext, target: Target, timeout?: number): Promise<Target> => ({
-  ...target,
-  path: await storedSpelling(sourceOf(context, target.reader), target.path, { signal: context.signal, timeout })
-})
+/** Prepares a target for `targetSource`. Its path gets the Unicode form in which it is stored. */
+export async function asReadable (context: ClientContext, given: Target, timeout?: number): Promise<Target> {
+  const target = given.pin === undefined ? await targetOfPath(context, given.path, timeout) : given
+  const path = await storedSpelling(targetSource(context, target), target.path, { signal: context.signal, timeout })
+  return { ...target, path }
+}
+
+/** Returns the target with its path exactly as it is stored, for a request other than a read. */
+export async function asStored (context: ClientContext, target: Target): Promise<Target> {
+  const [source, options] = [targetSource(context, target), { signal: context.signal }]
+  const given = target.pin === undefined ? await storedContentPath(context, target.path) : target.path
+  return { ...target, path: await source.storedPath(await storedSpelling(source, given, options), options) }
+}
 
 /**
  * Rethrows an error. If a path was not found in a version, the message shows the user's argument instead of the
@@ -267,27 +291,25 @@ export function explainMissing (cause: unknown, { pin }: Target, argument = ''):
 const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
   await matchNames(context, isPinswarm(context.program) ? args.filter(isName) : [])
 
-/** Resolves `NAME[/path]` and `CID[/path]`. Throws UsageError unless every argument has exactly one meaning. */
-export async function resolveTargets (
-  context: NameContext,
-  args: readonly string[],
-  timeout?: number
-): Promise<readonly Target[]> {
+async function findTargets (context: NameContext, args: readonly string[]): Promise<readonly Target[]> {
   const matches = await matchArguments(context, args)
-  const targets = args.map((text) => {
+  return args.map((text) => {
     const match = matches.get(text)
     return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
   })
-  return await toArray(mapInOrder(targets, async (target) => await asStored(context, target, timeout)))
 }
 
-/** Like `resolveTargets`, but also works with an upload token, which can read only its own published names. */
-export const resolveReadable = async (context: ReadContext, args: readonly string[]): Promise<readonly Target[]> =>
-  await resolveTargets(context, args, timeoutOf(context.flags)).catch(async (error: unknown) => {
+/** Resolves `NAME[/path]` and `CID[/path]` to stored paths. Throws UsageError unless each has exactly one meaning. */
+export const resolveTargets = async (context: ClientContext, args: readonly string[]): Promise<readonly Target[]> =>
+  await toArray(mapInOrder(await findTargets(context, args), async (target) => await asStored(context, target)))
+
+/** Resolves the same arguments for `targetSource`. This also works with an upload token, for its own published names. */
+export async function resolveReadable (context: ReadContext, args: readonly string[]): Promise<readonly Target[]> {
+  const targets = await findTargets(context, args).catch(async (error: unknown) => {
     const { isForbidden, nameReader, ownNames } = await import('../../../client/upload-token.ts')
     if (!isForbidden(error) || !args.every(isName)) throw error
     const matches = await matchNames(context, args, ownNames)
-    const targets = args.map((text) => {
+    return args.map((text) => {
       const match = matches.get(text)
       if (match === undefined || !isFound(match)) {
         throw new UsageError(
@@ -299,8 +321,9 @@ export const resolveReadable = async (context: ReadContext, args: readonly strin
       const target = targetOf(context, text, match)
       return { ...target, reader: nameReader(context.client, target.pin) }
     })
-    return await toArray(mapInOrder(targets, async (each) => await asStored(context, each, timeoutOf(context.flags))))
   })
+  return await toArray(mapInOrder(targets, async (each) => await asReadable(context, each, timeoutOf(context.flags))))
+}
 
 /**
  * Resolves arguments that must refer to whole pins, not to paths inside them. A name is replaced by its CID, and then
@@ -308,13 +331,13 @@ export const resolveReadable = async (context: ReadContext, args: readonly strin
  * `adviceFor` returns the remedy for an argument that is a path inside a published name.
  */
 export async function resolvePins (
-  context: NameContext,
+  context: NameContext & ClientContext,
   args: readonly string[],
   parse: (text: string) => string = parseCid,
   adviceFor?: (state: NameState, path: string) => string
 ): Promise<ReadonlyArray<Pick<NamedPin, 'cid' | 'published'>>> {
   const matches = await matchArguments(context, args)
-  return args.map((text) => {
+  const pins = args.map((text): Pick<NamedPin, 'cid' | 'published'> => {
     const match = matches.get(text)
     if (match === undefined) return { cid: parse(text) }
     if (match.segments.length === 0) {
@@ -327,6 +350,7 @@ export async function resolvePins (
     const { name } = match.timed?.state ?? match.pins[0] ?? {}
     throw new UsageError(`${JSON.stringify(text)} is a path inside ${JSON.stringify(name)}. ${advice}`)
   })
+  return await toArray(mapInOrder(pins, async (pin) => ({ ...pin, cid: await pinnedPath(context, pin.cid) })))
 }
 
 /** Returns the advice for a user who tried to remove a path of a published name as if it were a pin or a version. */
@@ -340,7 +364,7 @@ export const pathRemovalAdvice = ({ program }: NameContext, { name, current }: N
  * returns, by default all of its versions.
  */
 export const resolveCids = async (
-  context: NameContext,
+  context: NameContext & ClientContext,
   args: readonly string[],
   versionsOf = (state: NameState): readonly NameVersion[] => state.versions
 ): Promise<string[]> =>

@@ -1,11 +1,16 @@
 /** `pinswarm name diff`. */
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { namesHidden } from '../../../../src/content/encryption/hidden-names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { changesOfVersions, selectVersion } from '../../../client/versions.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, UsageError } from '../command.ts'
+import { namesIdentityFlag, useIdentityFlag } from '../decrypt-flags.ts'
 import { requireName } from '../lookup/requests.ts'
 import { printChanges } from '../publish/print-changes.ts'
+
+const flags = { ...namesIdentityFlag, ...backupFlags } as const
 
 export const diff = command({
   usage: '<NAME> [FROM] [TO]',
@@ -17,9 +22,10 @@ export const diff = command({
     ['name diff photos k3x7qa', 'compare that version with the current one'],
     ['name diff photos 3d', 'show what has changed in the last three days']
   ],
-  flags: backupFlags,
-  ...readingBackup<typeof backupFlags>(async (context) => {
+  flags,
+  ...readingBackup<typeof flags>(async (context) => {
     const { args: [name, fromId, toId], err } = context
+    await useIdentityFlag(context)
     const found = await requireName(context, name)
     const state = fromId === undefined ? found : await context.backup?.withEarlier(found) ?? found
     const from = fromId === undefined ? state.versions[1] : selectVersion(context, state, fromId)
@@ -32,6 +38,8 @@ export const diff = command({
         versionId(to, state.versions)
       }:\n`
     )
-    await printChanges(context, state.name, changesOfVersions(context, from, to))
+    await printChanges(context, state.name, changesOfVersions(context, from, to)).catch((error: unknown) => {
+      throw errorCodeOf(error) === 'names_hidden' ? namesHidden(state.name, 'Add --identity KEYFILE once') : error
+    })
   })
 })

@@ -1,8 +1,6 @@
 /** `pinswarm name ls` and `name log`. */
-import { nameCalls } from '../../../../src/api/client/names.ts'
 import { namesApi } from '../../../../src/api/definitions/names.ts'
 import { formatBytes } from '../../../../src/api/overview/format.ts'
-import { toArray } from '../../../../src/base/async/to-array.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
@@ -12,23 +10,27 @@ import { day, headsOf, maxVersions, settingsOf } from '../../../../src/content/v
 import type { AttributeSettings, NameState, NameSummary, NameVersion } from '../../../../src/content/versions/names.ts'
 import { hasMixedKeys } from '../../../../src/content/versions/recipients.ts'
 import { sameContentId } from '../../../../src/content/versions/version-ids.ts'
-import { explainUnsupported } from '../../../client/send-version.ts'
 import { rootOf } from '../../../client/versions.ts'
 import { quoted } from '../../invocation.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson } from '../command.ts'
+import { namesIdentityFlag, useIdentityFlag } from '../decrypt-flags.ts'
 import { formatDate, table } from '../format/table.ts'
-import { requireName } from '../lookup/requests.ts'
+import { namesStartingWith, requireName } from '../lookup/requests.ts'
 import { prettyJson } from '../output.ts'
 import { findPath, logPath } from './path-log.ts'
-import { printLog, type VersionRow } from './version-table.ts'
+import { hiddenMark, printLog, type VersionRow } from './version-table.ts'
 
 const privateNote =
   'A private name is not public, but every member of the cluster can read it, unless it is encrypted.\n'
 
 /** Only a terminal shows `encrypted`, because scripts match the other two words. */
-const accessOf = ({ shared, recipientsHash }: NameVersion, isTerminal: boolean): string =>
-  shared ? 'shared' : isTerminal && recipientsHash !== undefined ? 'encrypted' : 'private'
+const accessOf = (version: NameVersion, isTerminal: boolean): string =>
+  version.shared
+    ? 'shared'
+    : isTerminal && version.recipientsHash !== undefined
+    ? `encrypted${hiddenMark(version)}`
+    : 'private'
 
 const summaryRow = (
   { name, current, conflicts, versionCount }: NameSummary,
@@ -45,13 +47,11 @@ export const ls = command({
   usage: '[prefix]',
   description: `Lists the names, with the size and date of their current versions.
 
-${privateNote}On a terminal, an encrypted name is marked. In JSON, its version has a recipients_hash.`,
+${privateNote}On a terminal, an encrypted name is marked, and so are hidden file names. In JSON, its version has a recipients_hash, and with hidden file names a name_key.`,
   examples: [['name ls', 'list all names'], ['name ls site:', 'list the websites']],
   run: async (context) => {
-    const { client, args: [prefix], out, err, program, signal } = context
-    const names = await toArray(nameCalls(client).list({ prefix: prefix?.normalize(), signal })).catch(
-      explainUnsupported
-    )
+    const { args: [prefix], out, err, program } = context
+    const names = await namesStartingWith(context, prefix?.normalize())
     if (out.encoding === 'json') {
       for (const name of names) await out.text(prettyJson(namesApi.names.lines.encode(name)))
     } else if (names.length > 0) {
@@ -97,8 +97,11 @@ function settingsText (state: NameState, { storesMode, storesMtime }: AttributeS
       ? 'A version also stays while it has a private link, or is the last one that\nfits on a full machine.\n'
       : '')
     + (stored === '' ? '' : `Stores ${stored}.\n`)
+    + (state.current.nameKey === undefined ? '' : 'Hides the file names.\n')
     + (state.current.shared ? `Allows these hidden files: ${printable(hidden.join(', '))}\n` : '')
 }
+
+const logFlags = { ...namesIdentityFlag, ...backupFlags } as const
 
 export const log = command({
   usage: '<NAME>[/path]',
@@ -116,9 +119,10 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     ['name log photos/2024/cat.jpg', 'find the versions of a file, also if it has been removed'],
     ['name log --backup /mnt/usb/cluster photos', 'list the versions in a backup']
   ],
-  flags: backupFlags,
-  ...readingBackup<typeof backupFlags>(async (context) => {
+  flags: logFlags,
+  ...readingBackup<typeof logFlags>(async (context) => {
     const { args: [name], out, err, program } = context
+    await useIdentityFlag(context)
     const { state, path } = await findPath(context, name ?? '') ?? { state: await requireName(context, name), path: '' }
     const { versions } = await context.backup?.withEarlier(state) ?? state
     if (path !== '') return await logPath(context, { ...state, versions }, path, (version) => roleOf(state, version))

@@ -10,13 +10,14 @@ import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { replaces } from '../../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import { peek, sourceOf } from '../../../client/content-source.ts'
+import { peek } from '../../../client/content-source.ts'
 import { storedPath, versionPin } from '../../../client/named-pins.ts'
-import { findName } from '../../../client/send-version.ts'
+import { targetSource } from '../../../client/target-source.ts'
 import { nameReader } from '../../../client/upload-token.ts'
 import { quoted } from '../../invocation.ts'
 import type { backupFlags } from '../backup/backup-flags.ts'
 import { type CommandContext, type CtlContext, UsageError } from '../command.ts'
+import { typedNameFinder } from '../lookup/requests.ts'
 import { meaningsOf, withoutPrefix } from '../lookup/resolve.ts'
 import { nameRestoreCommand } from '../lookup/restore-advice.ts'
 import { storedSpelling } from '../lookup/stored-spelling.ts'
@@ -42,10 +43,11 @@ export async function findPath (
   hasVersion = false
 ): Promise<{ readonly state: NameState, readonly tag: string, readonly path: string } | undefined> {
   if (!text.includes('/')) return undefined
+  const findName = typedNameFinder(context)
   for (const parts of Array.from(new Set([text, withoutPrefix(text)]), (each) => each.split('/'))) {
     for (let length = parts.length; length > 0; length--) {
       for (const { name, tag } of meaningsOf(parts.slice(0, length).join('/')).slice(0, hasVersion ? undefined : 1)) {
-        const state = await findName(context, name).catch((error: unknown) => {
+        const state = await findName(name).catch((error: unknown) => {
           // A path may be invalid as a name, and an upload token may not ask for the names of others.
           if (errorCodeOf(error) !== 'invalid_request' && !hasStatus(error, 403)) throw error
           return undefined
@@ -59,16 +61,17 @@ export async function findPath (
   return undefined
 }
 
-async function find (context: CtlContext, version: NameVersion, path: string): Promise<Found> {
-  const [pin, { client, signal }] = [versionPin(version), context]
+async function find (context: CtlContext, state: NameState, version: NameVersion, path: string): Promise<Found> {
+  const [pin, { client, signal }] = [versionPin(version, state), context]
   try {
     // Read by name, which an upload token may do too.
-    const source = sourceOf(context, nameReader(client, pin))
+    const source = targetSource(context, { pin, reader: nameReader(client, pin) })
     const stored = await storedSpelling(source, `${storedPath(pin)}/${path}`, { signal })
     return { version, entry: await peek(source, stored, { signal }) }
   } catch (error) {
     signal.throwIfAborted()
-    if (hasStatus(error, 0, 400, 401, 403)) throw error
+    const isLocked = version.cid === state.current.cid && errorCodeOf(error) === 'names_hidden'
+    if (isLocked || hasStatus(error, 0, 400, 401, 403)) throw error
     return errorCodeOf(error) === 'path_not_found' ? { version } : { version, error: errorText(error) }
   }
 }
@@ -117,7 +120,7 @@ export async function logPath (
   roleOf: (version: NameVersion) => string
 ): Promise<void> {
   const [{ out, err, sameMachine }, { name, versions }] = [context, state]
-  const all = await toArray(mapInOrder(versions, async (version) => await find(context, version, path)))
+  const all = await toArray(mapInOrder(versions, async (version) => await find(context, state, version, path)))
   const changes = all.flatMap((found) => {
     const change = changeOf(found, all)
     return change === undefined ? [] : { ...found, change }

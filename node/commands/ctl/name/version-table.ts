@@ -19,6 +19,8 @@ export interface VersionRow {
   readonly json: JsonObject
 }
 
+export const hiddenMark = ({ nameKey }: NameVersion): string => nameKey === undefined ? '' : ', names hidden'
+
 /** Returns the names of the members by ID. It is empty for a backup, or if the token may not list the members. */
 async function memberNames ({ client, signal, backup }: CtlContext): Promise<ReadonlyMap<string, string>> {
   const members = backup === undefined ? await clientOf(peersApi, client, { signal }).members().catch(() => []) : []
@@ -42,11 +44,14 @@ export async function printLog (
     return
   }
   const hasEncrypted = all.some(({ recipientsHash }) => recipientsHash !== undefined)
-  const noteOf = ({ recipientsHash }: NameVersion, note: string): string => {
+  const noteOf = (version: NameVersion, note: string): string => {
+    const { recipientsHash } = version
     if (!showsMachine || !hasEncrypted) return note
     if (recipientsHash === undefined) return `${note}, not encrypted`
     const latest = all.find((each) => each.recipientsHash !== undefined)
-    return `${note}, encrypted${recipientsHash === latest?.recipientsHash ? '' : ' to other keys'}`
+    return `${note}, encrypted${recipientsHash === latest?.recipientsHash ? '' : ' to other keys'}${
+      hiddenMark(version)
+    }`
   }
   const cells = rows.map(({ version, size, note }) => [
     versionId(version, all),

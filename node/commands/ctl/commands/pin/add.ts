@@ -5,6 +5,7 @@ import { command, integer, text, UsageError } from '../../command.ts'
 import { factorsOf, pinFlags, pinRequest } from '../../flags/pin-options.ts'
 import { parseTargets } from '../../ids.ts'
 import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../../lists/lists.ts'
+import { pinnedPath } from '../../lookup/encrypted-cids.ts'
 import { printChanges, waitFlags } from '../../wait.ts'
 
 export const pinAdd = command({
@@ -49,7 +50,12 @@ flags override them. Existing files are not changed, so you can interrupt the co
       await printChanges(
         targets,
         'pinned',
-        async (target) => await client.pin(target, { ...request, mode: request.mode ?? 'recursive' }, { signal }),
+        async (target) =>
+          await client.pin(
+            await pinnedPath(context, target),
+            { ...request, mode: request.mode ?? 'recursive' },
+            { signal }
+          ),
         context,
         flags
       )

@@ -2,6 +2,7 @@
 import { command } from '../../command.ts'
 import { pinFlags, pinRequest } from '../../flags/pin-options.ts'
 import { parseCid, parseTarget } from '../../ids.ts'
+import { pinnedPath } from '../../lookup/encrypted-cids.ts'
 import { printOutcome, waitFlags } from '../../wait.ts'
 
 export const pinUpdate = command({
@@ -18,7 +19,8 @@ old file remains: remove it once the new content is pinned.`,
     const { client, args, flags, signal } = context
     const from = parseCid(args[0] ?? '', 'from Cid')
     const { name, expireAt } = pinRequest(flags, Date.now())
-    const pin = await client.pin(parseTarget(args[1] ?? ''), { name, expireAt, pinUpdate: from }, { signal })
+    const path = await pinnedPath(context, parseTarget(args[1] ?? ''))
+    const pin = await client.pin(path, { name, expireAt, pinUpdate: from }, { signal })
     await printOutcome({ pin, target: 'pinned' }, context, flags)
   }
 })

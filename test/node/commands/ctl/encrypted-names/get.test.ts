@@ -9,8 +9,8 @@ import { customer, longText, vault } from './vault.ts'
 
 const files = { a: 'one', empty: '', 'sub/long': longText }
 
-async function setUp () {
-  const tools = await vault()
+async function setUp (hidesNames = true) {
+  const tools = await vault({ hidesNames })
   const out = tools.at('out')
   const update = async (keyFile = tools.key.file, ...flags: string[]) =>
     await tools.run('get', '--update', 'docs', '-o', `${out}/.`, '-i', keyFile, ...flags)
@@ -22,50 +22,56 @@ async function setUp () {
   return { ...tools, out, update, baseOf }
 }
 
-it('decrypts from the cluster and from a backup, and returns ciphertext only on request', async () => {
-  const { store, run, succeed, key, at, home } = await setUp()
-  await store(files)
-  await succeed('backup', at('backup'))
-  for (const [index, from] of [[], ['--backup', at('backup')]].entries()) {
-    const [plain, stored, before] = [at(`plain${index}`), at(`stored${index}`), readdirSync(home)]
-    for (
-      const command of ['cat docs/a', 'get docs/a -o -', `get docs -o ${plain}`, `get docs --format car -o ${plain}`]
-    ) {
-      expect(await run(...command.split(' '), ...from)).toMatchObject({ ...failure('is encrypted'), stdout: '' })
+it.each([true, false])(
+  'decrypts from the cluster and a backup, or returns ciphertext (hidden names: %s)',
+  async (hidesNames) => {
+    const { store, run, succeed, key, at, home } = await setUp(hidesNames)
+    await store(files)
+    await succeed('backup', at('backup'))
+    for (const [index, from] of [[], ['--backup', at('backup')]].entries()) {
+      const [plain, stored, before] = [at(`plain${index}`), at(`stored${index}`), readdirSync(home)]
+      for (
+        const command of ['cat docs/a', 'get docs/a -o -', `get docs -o ${plain}`, `get docs --format car -o ${plain}`]
+      ) {
+        expect(await run(...command.split(' '), ...from)).toMatchObject({ ...failure('is encrypted'), stdout: '' })
+      }
+      expect(await run('get', '--update', 'docs', '-o', plain, ...from)).toMatchObject(failure('add --identity'))
+      expect(await run('get', '--update', '--ciphertext', 'docs', '-o', plain, ...from)).toMatchObject(
+        failure('combined')
+      )
+      expect(await run('cat', '--ciphertext', '-i', key.file, 'docs/a', ...from)).toMatchObject(failure('either'))
+      expect(readdirSync(home)).toEqual(before)
+      await succeed('get', 'docs', '-i', key.file, '-o', plain, ...from)
+      expect(textsIn(plain)).toEqual(files)
+      expect(await succeed('get', '--update', 'docs', '-i', key.file, '-o', plain, ...from)).toBe('')
+      expect(await succeed('cat', '-i', key.file, 'docs/a', 'docs/a', ...from)).toBe('oneone')
+      await succeed('get', 'docs', '--ciphertext', '-o', stored, ...from)
+      expect(textsIn(stored)['sub/long']).toMatch(/^age-encryption(?!.*secret)/s)
     }
-    expect(await run('get', '--update', 'docs', '-o', plain, ...from)).toMatchObject(failure('add --identity'))
-    expect(await run('get', '--update', '--ciphertext', 'docs', '-o', plain, ...from)).toMatchObject(
-      failure('combined')
-    )
-    expect(await run('cat', '--ciphertext', '-i', key.file, 'docs/a', ...from)).toMatchObject(failure('either'))
-    expect(readdirSync(home)).toEqual(before)
-    await succeed('get', 'docs', '-i', key.file, '-o', plain, ...from)
-    expect(textsIn(plain)).toEqual(files)
-    expect(await succeed('get', '--update', 'docs', '-i', key.file, '-o', plain, ...from)).toBe('')
-    expect(await succeed('cat', '-i', key.file, 'docs/a', 'docs/a', ...from)).toBe('oneone')
-    await succeed('get', 'docs', '--ciphertext', '-o', stored, ...from)
-    expect(textsIn(stored)['sub/long']).toMatch(/^age-encryption(?!.*secret)/s)
   }
-})
+)
 
-it.each(['docs', 'users/ana/docs'])('downloads only the changed files of %s', async (name) => {
-  const tools = await setUp()
-  const { store, key, out, filesOpened } = tools
-  const run = name === 'docs' ? tools.run : await tools.withToken(customer)
-  const get = async (...flags: string[]) => await run('get', name, '-i', key.file, '-o', out, ...flags)
-  await store(files, { name })
-  expect(await get()).toMatchObject({ code: 0 })
-  expect(await run('cat', `${name}/a`, '-i', key.file)).toMatchObject({ code: 0, stdout: 'one' })
-  expect(await run('cat', `${name}/a`)).toMatchObject(failure('is encrypted'))
-  expect(await filesOpened(async () => expect(await get('--update')).toMatchObject({ code: 0, stdout: '' }))).toBe(0)
-  await store({ b: 'new' }, { name, isEdit: true })
-  expect(await filesOpened(async () => await get('--update'))).toBe(1)
-  await store({ a: 'two', b: 'newer' }, { name, isEdit: true })
-  writeFileSync(join(out, 'b'), 'own')
-  writeFileSync(join(out, 'empty'), 'own')
-  expect(await get('--update')).toMatchObject({ ...failure('2 local entries were kept'), stdout: 'replaced a\n' })
-  expect(textsIn(out)).toEqual({ ...files, a: 'two', b: 'own', empty: 'own' })
-})
+it.each([['docs', true], ['users/ana/docs', true], ['users/ana/visible', false]])(
+  'downloads only the changed files of %s',
+  async (name, hidesNames) => {
+    const tools = await setUp(hidesNames)
+    const { store, key, out, filesOpened } = tools
+    const run = name === 'docs' ? tools.run : await tools.withToken(customer)
+    const get = async (...flags: string[]) => await run('get', name, '-i', key.file, '-o', out, ...flags)
+    await store(files, { name })
+    expect(await get()).toMatchObject({ code: 0 })
+    expect(await run('cat', `${name}/a`, '-i', key.file)).toMatchObject({ code: 0, stdout: 'one' })
+    expect(await run('cat', `${name}/a`)).toMatchObject(failure('is encrypted'))
+    expect(await filesOpened(async () => expect(await get('--update')).toMatchObject({ code: 0, stdout: '' }))).toBe(0)
+    await store({ b: 'new' }, { name, isEdit: true })
+    expect(await filesOpened(async () => await get('--update'))).toBe(1)
+    await store({ a: 'two', b: 'newer' }, { name, isEdit: true })
+    writeFileSync(join(out, 'b'), 'own')
+    writeFileSync(join(out, 'empty'), 'own')
+    expect(await get('--update')).toMatchObject({ ...failure('2 local entries were kept'), stdout: 'replaced a\n' })
+    expect(textsIn(out)).toEqual({ ...files, a: 'two', b: 'own', empty: 'own' })
+  }
+)
 
 it('restores the stored mode of an unchanged file', async () => {
   const { write, folder, succeed, key, out, update } = await setUp()
@@ -91,7 +97,7 @@ it('updates a folder from before the encryption, and keeps a file that only a dr
 })
 
 it.each([3, 30])('leaves nothing behind, and replaces nothing, with a wrong key for %i files', async (count) => {
-  const { store, run, succeed, key, other, out, home, update } = await setUp()
+  const { store, run, succeed, key, other, out, home, update } = await setUp(count < 10)
   const many = (text: string) => Object.fromEntries(Array.from({ length: count }, (_, at) => [`sub/${at}`, text]))
   await store(many('one'))
   const before = readdirSync(home)

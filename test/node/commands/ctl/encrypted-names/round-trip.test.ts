@@ -45,7 +45,7 @@ it('restores a lost base with get --update, and asks for the keys of other recip
   })
 })
 
-it('moves, removes, compares, rolls back, backs up and restores without a key', async () => {
+it('moves, removes, compares, rolls back, backs up and restores without an identity', async () => {
   const { publish, run, succeed, state, key, at } = await vault()
   const { id } = await publish(files, '--encrypt-to', key.recipient)
   await succeed('name', 'mv', 'docs', 'a', 'b')

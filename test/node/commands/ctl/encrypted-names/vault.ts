@@ -13,6 +13,8 @@ import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
 import type { ClusterPeer } from '../../../../../src/cluster/peer.ts'
 import { encryptionTo } from '../../../../../src/content/encryption/age.ts'
+import { hiddenPath, type NameCipher } from '../../../../../src/content/encryption/hidden-names.ts'
+import { createNameCipher } from '../../../../../src/content/encryption/name-cipher.ts'
 import { serveApi } from '../../../http/serve-api.ts'
 import { temporaryFolder } from '../../../temporary-folder.ts'
 import { runInProcess } from '../../run-in-process.ts'
@@ -33,7 +35,8 @@ async function* chunksOf (bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes)
 }
 
-export async function vault () {
+/** With `hidesNames`, `store` hides the file names. */
+export async function vault ({ hidesNames = false } = {}) {
   const [tools, home] = [await publisher(), await temporaryFolder()]
   const { cluster, names, peer, routes, env, succeed } = tools
   const newKey = async (name: string) => {
@@ -41,19 +44,26 @@ export async function vault () {
     return { file, recipient: (await succeed('keygen', file)).trim() }
   }
   const [key, other] = [await newKey('key'), await newKey('other')]
+  const ciphers = new Map<string, NameCipher>()
   /** Stores a version with these files, or adds them with `isEdit`. `damage` changes the ciphertext of a path. */
   async function store (
     files: Readonly<Record<string, string>>,
     { name = 'docs', to = [key], isEdit = false, damage = (_: string, bytes: Buffer): Buffer => bytes } = {}
   ): Promise<string> {
     const { encrypt, recipientsHash } = await encryptionTo(to.map(({ recipient }) => recipient))
+    const cipher = hidesNames ? ciphers.get(recipientsHash) ?? await createNameCipher({ encrypt }) : undefined
+    if (cipher !== undefined) ciphers.set(recipientsHash, cipher)
     const entries = await Promise.all(
       Object.entries(files).map(async ([path, text]) => {
         const bytes = Buffer.concat(await toArray(encrypt(chunksOf(Buffer.from(text)))))
-        return { kind: 'file', path, content: chunksOf(damage(path, bytes)) } as const
+        return {
+          kind: 'file',
+          path: cipher ? hiddenPath(cipher, path) : path,
+          content: chunksOf(damage(path, bytes))
+        } as const
       })
     )
-    const options = { recipientsHash, changeRecipients: !isEdit }
+    const options = { recipientsHash, nameKey: cipher?.key, changeRecipients: !isEdit }
     const { version } = await names.publish(name, { kind: isEdit ? 'edit' : 'folder', entries }, options)
     await cluster.pinnedOn(1, CID.parse(version.cid))
     return version.cid.slice(-6)
