@@ -8,13 +8,14 @@ import { sizeOf } from '../add-input.ts'
 import { blobOf } from '../media/blobs.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
 import { checkReadable, DerivedContent, type UploadEntries } from '../requests/upload.ts'
+import { checkNameCipher } from './version-paths.ts'
 
 /** The options of `NameClient.publish`. */
 export interface NamePublishOptions extends PublishCallOptions {
   /**
-   * Encrypts the content of each file before it is sent. Create it with `encryptionTo` from `pinswarm/age`. Paths,
-   * sizes, attributes and the targets of symbolic links stay readable. An encrypted name requires it for every new
-   * file, with the same recipients.
+   * Encrypts the content of each file before it is sent. Create it with `encryptionTo` from `pinswarm/age`. Sizes and
+   * attributes stay readable, and so do paths and link targets without `nameCipher`. An encrypted name requires it for
+   * every new file, with the same recipients.
    * @default no encryption
    */
   readonly encryption?: Encryption | undefined
@@ -70,7 +71,14 @@ async function buffered (entries: readonly UploadEntry[], { signal }: AbortOptio
 export const encrypting =
   (publish: NameCalls['publish'], needsBlobs: boolean): SourcePublisher =>
   async (name, source, { encryption, ...options } = {}) => {
-    if (encryption === undefined) return await publish(name, source, options)
+    checkNameCipher(options.nameCipher)
+    if (encryption === undefined) {
+      const isWhole = source.kind === 'file' || source.kind === 'folder'
+      if (isWhole && options.nameCipher !== undefined && options.recipientsHash === undefined) {
+        throw new TypeError('`nameCipher` hides only the file names. Pass `encryption` too')
+      }
+      return await publish(name, source, options)
+    }
     if (typeof encryption?.encrypt !== 'function') {
       throw new TypeError('`encryption` must be the result of `await encryptionTo(recipients)` from pinswarm/age')
     }

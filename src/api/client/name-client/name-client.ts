@@ -1,7 +1,8 @@
 /** The interface through which applications use names. */
 import { KeyedLock } from '../../../base/async/keyed-lock.ts'
 import { type AbortOptions, systemClock } from '../../../base/component.ts'
-import type { Names, NameState, NameVersion, PublishResult } from '../../../content/versions/names.ts'
+import type { Names, NameState, PublishResult } from '../../../content/versions/names.ts'
+import type { DirectoryEntry } from '../content.ts'
 import type { JsonClient } from '../json-client.ts'
 import { getName, nameCalls } from '../names.ts'
 import { sharedEventsOf } from '../shared-events.ts'
@@ -10,6 +11,7 @@ import { type NameContent, withSource } from './content.ts'
 import { encrypting, type NamePublishOptions } from './encrypted-source.ts'
 import { type NameReadOptions, readVersion } from './read.ts'
 import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
+import { listVersion, type NamePathOptions, type ReadVersion } from './version-paths.ts'
 import { type WatchComponents, watchName } from './watch.ts'
 
 /** Reads and changes names, which are stable addresses for changing content. */
@@ -19,9 +21,15 @@ export interface NameClient extends Omit<Names, 'publish'> {
   /**
    * Downloads a file from a version: its whole content if that is a file, or the file at `path` if it is a folder. The
    * Blob never has a type that browsers run as a page: HTML, XML and SVG are `text/plain`. An encrypted version needs
-   * `decryption` or `ciphertext`, and is otherwise refused with the error code `name_encrypted`.
+   * `decryption` or `ciphertext`, and is otherwise refused with the error code `name_encrypted`. A `path` in a version
+   * that has a `nameKey` also needs `nameCipher`, and is otherwise refused with `names_hidden`.
    */
-  read: (version: Pick<NameVersion, 'cid' | 'name' | 'recipientsHash'>, options?: NameReadOptions) => Promise<Blob>
+  read: (version: ReadVersion, options?: NameReadOptions) => Promise<Blob>
+  /**
+   * Yields the entries of a version that is a folder, or of the folder at `path`, in their stored order and with their
+   * stored sizes. A version that has a `nameKey` needs `nameCipher`, and is otherwise refused with `names_hidden`.
+   */
+  ls: (version: ReadVersion, options?: NamePathOptions) => AsyncIterable<DirectoryEntry>
   /**
    * Yields the state of a name: immediately, after each change, and after reconnecting. Yields undefined while the name
    * does not exist. A slow consumer skips to the latest state.
@@ -79,6 +87,7 @@ export function nameClient (
     publish: async (name, content, options = {}) =>
       await withSource(content, options, async (source) => await calls.publish(name, source, options)),
     read: async (version, options) => await readVersion(client.json, version, { ...options, readsByName }),
+    ls: (version, options) => listVersion(client.json, version, { ...options, readsByName }),
     watch: (name, options) => watchName(components, name, options),
     update: async (name, updater, options) => {
       // Updates of a name run one at a time, because concurrent updates from one client would invalidate each other.
