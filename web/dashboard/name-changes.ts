@@ -9,8 +9,9 @@ import { newRequestId } from '../../src/api/client/requests/request-id.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { headsOf } from '../../src/content/versions/history.ts'
 import type { NameSource, NameState, PublishOptions } from '../../src/content/versions/names.ts'
+import { keysOf } from '../../src/content/versions/recipients.ts'
 import { type CidAt, pathLookup } from './content/blocks.ts'
-import { keyringOf, recipientsHashOf } from './encryption/keyring.ts'
+import { encryptedHeadOf, keyringOf } from './encryption/keyring.ts'
 import { listText, plural } from './format.ts'
 import { copiesText, isMergeable, isMergeRefusal, mergeConflicts } from './name-merge.ts'
 import { getName } from './session/get-name.ts'
@@ -72,7 +73,7 @@ async function checkStillApplies (
     seen === undefined || latest === undefined
     || (source.kind !== 'edit' && latest.current.cid !== seen.current.cid)
     || (latest.current.shared && !seen.current.shared)
-    || recipientsHashOf(latest) !== recipientsHashOf(seen)
+    || keysOf(encryptedHeadOf(latest) ?? {}) !== keysOf(encryptedHeadOf(seen) ?? {})
     || latest.conflicts.some(({ cid }) => !seen.conflicts.some((known) => known.cid === cid))
   ) throw outdated('the name')
   if (source.kind !== 'edit' || latest.current.content === seen.current.content) return
@@ -118,7 +119,7 @@ async function placeFiles (
   const members = membersOf(session)
   // A shared version does not reveal the name of the machine.
   const author = (latest.current.shared ? '' : members.nameOf(members.self)) || 'copy'
-  return await keepBoth(keyringOf(session).readerOf(latest.current), entries, {
+  return await keepBoth(keyringOf(session).keys.readerOf(latest.current), entries, {
     storedAt: async (path) => await cidAt(latest.current.content, path),
     mayReplace: async (path, cid) =>
       seen !== undefined && overwrite.some((each) => `${path}/`.startsWith(`${each}/`))
@@ -150,7 +151,8 @@ export async function publishChange (
     // The user has agreed to drop any conflicts that remain.
     seen = { ...seen, conflicts: latest?.conflicts ?? [] }
   }
-  const cidAt = pathLookup(session.client, { signal })
+  const nameCipher = source.kind === 'path' ? undefined : await keyringOf(session).nameCipherFor(latest)
+  const cidAt = pathLookup(session.client, { signal }, nameCipher)
   await checkStillApplies({ ...change, seen }, latest, cidAt)
   const encryption = isUpload(source) ? keyringOf(session).encryptionFor(latest) : undefined
   const placed = source.kind === 'edit' && latest !== undefined
@@ -171,6 +173,7 @@ export async function publishChange (
     {
       ...options,
       encryption,
+      nameCipher,
       preserveMode: dated?.preserveMode,
       preserveMtime: dated?.preserveMtime,
       share: latest?.current.shared,
@@ -198,6 +201,7 @@ export async function queueUpload (
 ): Promise<boolean> {
   // Refuse an upload that cannot be encrypted before asking any question.
   keyringOf(session).encryptionFor(seen)
+  await keyringOf(session).nameCipherFor(seen)
   const hiddenPart = ({ path }: UploadEntry): string | undefined =>
     seen?.current.shared === true && kind !== 'file'
       ? path.split('/').find((part) => part.startsWith('.') && !seen.current.hidden.includes(part))

@@ -4,7 +4,8 @@ import type { AbortOptions } from '../../src/base/component.ts'
 import { headsOf } from '../../src/content/versions/history.ts'
 import type { Copy } from '../../src/content/versions/merge/three-way.ts'
 import type { NameState } from '../../src/content/versions/names.ts'
-import { blockReader } from './content/blocks.ts'
+import { keyringOf } from './encryption/keyring.ts'
+import { blocksOf } from './encryption/version-blocks.ts'
 import { listText, plural } from './format.ts'
 import type { Session } from './session/session.ts'
 import { toast } from './ui/toast.tsx'
@@ -21,15 +22,16 @@ export const copiesText = (copies: readonly Copy[]): string =>
 
 /** Publishes the merge of the heads as a version of its own. Returns the state of the name afterwards. */
 export async function mergeConflicts (
-  { client }: Session,
+  session: Session,
   given: NameState,
   { signal }: AbortOptions = {}
 ): Promise<NameState | undefined> {
-  const { name } = given
+  const [{ client }, { name }] = [session, given]
+  const nameCipher = await keyringOf(session).nameCipherFor(given)
   const merging = await import('../../src/api/client/merge-heads.ts')
   const access: MergeAccess = {
-    blocksOf: () => blockReader(client, { signal }),
-    publish: async (openSource, options) => await client.names.publish(name, openSource(), options),
+    blocksOf: (version) => blocksOf(session, version, { signal }),
+    publish: async (openSource, options) => await client.names.publish(name, openSource(), { ...options, nameCipher }),
     canStream: false
   }
   return await merging.mergeConflicts(access, given, {

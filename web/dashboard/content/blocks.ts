@@ -5,6 +5,7 @@ import type { ClusterClient } from '../../../src/api/client.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { concat } from '../../../src/base/encoding/bytes.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { type BlockGet, findEntry, type Folder } from '../../../src/content/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 
@@ -17,8 +18,8 @@ export function blockReader ({ json }: ClusterClient, { signal }: AbortOptions):
 /** Returns the CID at a path below the folder `root`, or undefined if there is none. */
 export type CidAt = (root: string, path: string) => Promise<string | undefined>
 
-/** Returns a function that looks up paths. It reads each block once, and of a large folder only the needed shards. */
-export function pathLookup (client: ClusterClient, options: AbortOptions): CidAt {
+/** Returns a function that looks up plain paths. It reads each block once, and of a large folder only the needed shards. */
+export function pathLookup (client: ClusterClient, options: AbortOptions, cipher?: NameCipher): CidAt {
   const blockGet = blockReader(client, options)
   const folders = new Map<string, Folder | undefined>()
   const read = async (cid: CID): Promise<Folder | undefined> => {
@@ -34,7 +35,7 @@ export function pathLookup (client: ClusterClient, options: AbortOptions): CidAt
   }
   return async (root, path) => {
     let cid: CID | undefined = CID.parse(root)
-    for (const name of path.split('/')) cid &&= await findEntry(cid, name, folderAt)
+    for (const name of path.split('/')) cid &&= await findEntry(cid, cipher?.encrypt(name) ?? name, folderAt)
     return cid?.toString()
   }
 }

@@ -1,15 +1,17 @@
 /** Searches the names inside stored folders. There is no index, so every search reads the folders. */
-import type { ClusterClient, DirectoryEntry } from '../../../src/api/client.ts'
+import type { DirectoryEntry } from '../../../src/api/client.ts'
 import { headOf } from '../../../src/api/client/media/blobs.ts'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { folded } from '../../../src/model/pin/name-matching.ts'
 import type { Path } from './location.ts'
+import { HiddenNamesError, type Reader, UnreadableFileError } from './read.ts'
 
 /** A pin, or the current version of a name, that may be a folder. */
 export interface SearchRoot {
   readonly title: string
   /** The CID or the path of the content. */
   readonly content: string
+  readonly reader: Reader
   readonly hrefOf: (path: Path) => string
 }
 
@@ -29,19 +31,19 @@ export class FolderSearch {
   readonly matches: Match[] = []
   /** The paths of the folders that could not be read. */
   readonly unreadable: string[] = []
+  /** The titles of the roots whose file names are hidden. */
+  readonly hidden: string[] = []
   /** The number of roots that were searched completely. */
   searched = 0
   /** The number of names that were compared. */
   compared = 0
   state: 'running' | 'complete' | 'cancelled' | 'truncated' = 'running'
   readonly roots: readonly SearchRoot[]
-  readonly #client: ClusterClient
   readonly #words: readonly string[]
   readonly #abort = new AbortController()
 
   /** A name matches if it contains all words of `text`, in any letter case and with any accents. */
-  constructor (client: ClusterClient, roots: readonly SearchRoot[], text: string) {
-    this.#client = client
+  constructor (roots: readonly SearchRoot[], text: string) {
     this.roots = roots
     this.#words = folded(text).trim().split(/\s+/)
   }
@@ -70,15 +72,18 @@ export class FolderSearch {
     // Finish this listing before reading its subfolders, so that a search needs only one connection per root.
     const folders: DirectoryEntry[] = []
     try {
-      const node = await this.#client.get(content, { signal })
+      const node = await root.reader.get(content, { signal })
       if (node.kind === 'file') await headOf(node.content)
       for await (const entry of node.kind === 'directory' ? node.entries : []) {
         signal.throwIfAborted()
         this.#compare({ root, path: [...path, entry.name], entry })
         if (entry.type === 'directory') folders.push(entry)
       }
-    } catch {
-      if (!signal.aborted) this.unreadable.push([root.title, ...path].join('/'))
+    } catch (error) {
+      if (error instanceof HiddenNamesError) this.hidden.push(root.title)
+      else if (!signal.aborted && !(error instanceof UnreadableFileError)) {
+        this.unreadable.push([root.title, ...path].join('/'))
+      }
     }
     for (const { name, cid } of folders) await this.#search(root, [...path, name], cid)
   }

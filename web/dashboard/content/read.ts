@@ -15,6 +15,11 @@ export class UnreadableFileError extends Error {
   override name = 'UnreadableFileError'
 }
 
+/** The file names of a folder are hidden, and the page cannot decrypt them. */
+export class HiddenNamesError extends Error {
+  override name = 'HiddenNamesError'
+}
+
 /** The most entries of one folder that the page lists at first, and on request. */
 export const [firstEntries, maxEntries] = [10_000, 200_000]
 
@@ -36,6 +41,8 @@ export type Content =
   | Folder
   | { readonly kind: 'file', readonly size: number | undefined, readonly head: Uint8Array }
   | { readonly kind: 'unreadable', readonly reason: string }
+  /** A folder whose file names cannot be decrypted. */
+  | { readonly kind: 'hidden', readonly reason: string }
   | { readonly kind: 'symlink', readonly target: string }
 
 const collator = new Intl.Collator(undefined, { numeric: true })
@@ -58,10 +65,10 @@ async function folderOf (
 
 /** Returns the entries of a folder, or the size and first bytes of a file. Waits until a peer provides the content. */
 export async function inspect (client: Reader, cid: string, options: ListOptions): Promise<Content> {
-  const node = await client.get(cid, { signal: options.signal, timeout: 0, details: true })
-  if (node.kind === 'directory') return await folderOf(node.entries, options)
-  if (node.kind === 'symlink') return node
   try {
+    const node = await client.get(cid, { signal: options.signal, timeout: 0, details: true })
+    if (node.kind === 'directory') return await folderOf(node.entries, options)
+    if (node.kind === 'symlink') return node
     return {
       kind: 'file',
       size: node.size === undefined ? undefined : Number(node.size),
@@ -69,6 +76,7 @@ export async function inspect (client: Reader, cid: string, options: ListOptions
     }
   } catch (error) {
     if (error instanceof UnreadableFileError) return { kind: 'unreadable', reason: error.message }
+    if (error instanceof HiddenNamesError) return { kind: 'hidden', reason: error.message }
     throw error
   }
 }

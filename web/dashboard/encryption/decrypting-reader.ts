@@ -1,6 +1,8 @@
-/** Reads the files of an encrypted version as plaintext. */
+/** Reads the files and the file names of encrypted content as plaintext. */
 import { headOf } from '../../../src/api/client/media/blobs.ts'
+import { plainEntries } from '../../../src/api/client/name-client/plain-entries.ts'
 import { type Decryption, DecryptionError } from '../../../src/content/encryption/cipher.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { type Reader, UnreadableFileError } from '../content/read.ts'
 
 /** Returns a reader that lists folders as `client` does. Without `decryption`, reading a file throws. */
@@ -26,3 +28,20 @@ export function decryptingReader (client: Reader, decryption: Decryption | undef
     }
   }
 }
+
+/** Returns a reader that decrypts the names and link targets that `reader` yields. Without the key, `open` rejects. */
+export const withPlainListings = (reader: Reader, open: () => Promise<NameCipher>): Reader => ({
+  ...reader,
+  get: async (cid, options) => {
+    const node = await reader.get(cid, options)
+    if (node.kind === 'file') return node
+    const cipher = await open().catch(async (error: unknown) => {
+      // Cancel the response.
+      if (node.kind === 'directory') { for await (const _ of node.entries) break }
+      throw error
+    })
+    return node.kind === 'symlink'
+      ? { ...node, target: cipher.decrypt(node.target) }
+      : { ...node, entries: plainEntries(node.entries, cipher) }
+  }
+})

@@ -1,16 +1,21 @@
 /** Holds the key that the user has entered. It stays in this page's memory, and is never stored or sent. */
 import { ApiError } from '../../../src/api/errors.ts'
 import type { Decryption, Encryption } from '../../../src/content/encryption/cipher.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
-import type { Reader } from '../content/read.ts'
+import { HiddenNamesError, type Reader } from '../content/read.ts'
 import { subscribeTo } from '../listeners.ts'
+import { rememberedNameKey, rememberNameKey } from '../session/saved-settings.ts'
 import type { Session } from '../session/session.ts'
-import { decryptingReader } from './decrypting-reader.ts'
+import { ContentKeys } from './content-keys.ts'
 
-/** Returns the hash of the recipients of a name, or undefined if none of its heads is encrypted. */
+/** Returns the head whose keys a new version of the name must have, or undefined if no head is encrypted. */
+export const encryptedHeadOf = (state: NameState | undefined): NameVersion | undefined =>
+  headsOf(state).find(({ recipientsHash }) => recipientsHash !== undefined)
+
 export const recipientsHashOf = (state: NameState | undefined): string | undefined =>
-  headsOf(state).find(({ recipientsHash }) => recipientsHash !== undefined)?.recipientsHash
+  encryptedHeadOf(state)?.recipientsHash
 
 const loadCipher = async () => await import('../../../src/content/encryption/age.ts')
 
@@ -19,20 +24,26 @@ export class Keyring {
   readonly #listeners = new Set<() => void>()
   /** The lists of recipients that the user has supplied, by their hash. */
   readonly #encryptions = new Map<string, Encryption>()
-  #decryption: Decryption | undefined
-  #reader: Reader
+  /** The IDs of the accepted keys for file names, by name, in case the browser blocks its storage. */
+  readonly #accepted = new Map<string, string | undefined>()
+  #keys: ContentKeys
   #revision = 0
 
   constructor (client: Reader) {
     this.#client = client
-    this.#reader = decryptingReader(client, undefined)
+    this.#keys = new ContentKeys(client, undefined, () => this.#notify())
   }
 
   readonly onChange = subscribeTo(this.#listeners)
 
+  /** Reads with the entered key. */
+  get keys (): ContentKeys {
+    return this.#keys
+  }
+
   /** The public keys of the entered key. Empty if there is none. */
   get recipients (): readonly string[] {
-    return this.#decryption?.recipients ?? []
+    return this.#keys.decryption?.recipients ?? []
   }
 
   /** Changes whenever a key is entered or forgotten. */
@@ -62,11 +73,6 @@ export class Keyring {
     return true
   }
 
-  /** Returns the reader for the content of a version. It never yields the ciphertext of an encrypted one. */
-  readerOf ({ recipientsHash }: NameVersion): Reader {
-    return recipientsHash === undefined ? this.#client : this.#reader
-  }
-
   /** Returns false if the name is encrypted to recipients that the user has not supplied. */
   canUpload (state: NameState): boolean {
     const hash = recipientsHashOf(state)
@@ -76,13 +82,55 @@ export class Keyring {
   /** Returns the encryption for uploads to a name, or undefined for a plaintext name. Throws unless `canUpload`. */
   encryptionFor (state: NameState | undefined): Encryption | undefined {
     if (state === undefined || this.canUpload(state)) return this.#encryptions.get(recipientsHashOf(state) ?? '')
-    const missing = this.#decryption === undefined ? 'key' : 'other recipients'
+    const missing = this.#keys.decryption === undefined ? 'key' : 'other recipients'
     throw new ApiError(409, `“${state.name}” is encrypted. Enter its ${missing} on its page first`)
   }
 
+  /** Returns true if the name is encrypted, and no longer has the key for file names that the user has accepted. */
+  hasOtherNameKey (state: NameState): boolean {
+    const [head, accepted] = [encryptedHeadOf(state), this.#acceptedFor(state.name)]
+    return head !== undefined && accepted !== undefined && accepted !== head.nameKey?.id
+  }
+
+  /** Accepts the key for file names that the name has in `state`, or that its file names are visible. */
+  acceptNameKey (state: NameState): void {
+    const id = encryptedHeadOf(state)?.nameKey?.id
+    this.#accepted.set(state.name, id)
+    rememberNameKey(state.name, id)
+    this.#notify()
+  }
+
+  /** Returns true if the user may change the paths of the name. A new key counts once `nameCipherFor` has opened it. */
+  canChangePaths (state: NameState): boolean {
+    const key = encryptedHeadOf(state)?.nameKey
+    return !this.hasOtherNameKey(state) && (key === undefined || this.#keys.isOpen(key))
+  }
+
+  /**
+   * Returns the cipher with which to write to a name, or undefined if its file names are visible. The first key of a
+   * name is accepted once it is open. Throws for any other one, because a writer of the name may have chosen it.
+   */
+  async nameCipherFor (state: NameState | undefined): Promise<NameCipher | undefined> {
+    if (state === undefined) return undefined
+    const key = encryptedHeadOf(state)?.nameKey
+    const cipher = key && await this.#keys.open(key).catch((cause: unknown) => {
+      const message = `the file names in “${state.name}” are hidden. Enter its key on its page first`
+      throw cause instanceof HiddenNamesError ? new ApiError(409, message, { errorCode: 'names_hidden' }) : cause
+    })
+    if (this.hasOtherNameKey(state)) {
+      const problem = key === undefined ? 'visible file names' : 'another key for its file names'
+      throw new ApiError(409, `“${state.name}” now has ${problem}. If you trust that change, accept it on its page`)
+    }
+    if (cipher !== undefined && this.#acceptedFor(state.name) === undefined) this.acceptNameKey(state)
+    return cipher
+  }
+
+  #acceptedFor (name: string): string | undefined {
+    return rememberedNameKey(name) ?? this.#accepted.get(name)
+  }
+
   #use (decryption?: Decryption, own?: Encryption): void {
-    this.#decryption = decryption
-    this.#reader = decryptingReader(this.#client, decryption)
+    this.#keys = new ContentKeys(this.#client, decryption, () => this.#notify())
     this.#encryptions.clear()
     if (own !== undefined) this.#encryptions.set(own.recipientsHash, own)
     this.#revision++

@@ -1,4 +1,5 @@
 /** Stores the pinset in columns, so that 100,000 pins take a few arrays instead of 100,000 objects. */
+import { type EncryptionMark, markInMetadata } from '../../../src/content/versions/encryption-mark.ts'
 import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
 import { versionOf } from '../../../src/content/versions/record.ts'
 import { recordKey, versionPrefix } from '../../../src/content/versions/syntax.ts'
@@ -27,6 +28,8 @@ export interface PinRow extends Layout {
   readonly isPart: boolean
   /** Set if the pin is a version of a name. */
   readonly version?: NameVersion | undefined
+  /** Set if the metadata says that the content is encrypted. */
+  readonly mark?: EncryptionMark | undefined
 }
 
 type Versions = NameGroup<PinRow & { readonly version: NameVersion }>
@@ -46,11 +49,15 @@ export function rowOf (line: Readonly<Record<string, unknown>>): PinRow | undefi
   const version = typeof name === 'string' && name.startsWith(versionPrefix) && line['max_depth'] !== 0
     ? versionOf({ cid, name, metadata: Object.fromEntries(entries) })
     : undefined
+  const mark = entries.length === 0 ? undefined : markInMetadata(Object.fromEntries(entries))
+  // The record and the sealed key would match almost any search.
+  const searched = entries.filter(([key, value]) => key !== recordKey && value !== mark?.nameKey?.sealed)
   return {
     cid,
     name: typeof name === 'string' ? name : '',
     version,
-    metadata: entries.filter(([key]) => key !== recordKey).map((entry) => entry.join('=')).join('\n'),
+    ...mark && { mark },
+    metadata: searched.map((entry) => entry.join('=')).join('\n'),
     created: typeof timestamp === 'string' && !timestamp.startsWith(goZeroTime) ? Date.parse(timestamp) || 0 : 0,
     isPart: type === 'shard-pin' || type === 'clusterdag-pin',
     minimum: typeof min === 'number' ? min : -1,
@@ -90,6 +97,7 @@ export class PinTable {
   /** `#nameRows` maps each name to its row number, and `#versions` maps that row number to the name's versions. */
   readonly #nameRows = new Map<string, number>()
   readonly #versions = new Map<number, Versions>()
+  readonly #marks = new Map<number, EncryptionMark>()
   #selected = 0
   #size = 0
 
@@ -119,6 +127,11 @@ export class PinTable {
     return this.#versions.get(row)?.state
   }
 
+  /** Returns the encryption mark of an ordinary pin, if it has one. */
+  markAt (row: number): EncryptionMark | undefined {
+    return this.#marks.get(row)
+  }
+
   /** Adds a pin, or updates the existing pin with the same CID. Returns the row number. */
   put (pin: PinRow): number {
     const { cid, version } = pin
@@ -145,6 +158,8 @@ export class PinTable {
     const title = pin.version?.name ?? pin.name
     this.cids[row] = pin.cid
     this.names[row] = pin.name
+    if (pin.mark === undefined) this.#marks.delete(row)
+    else this.#marks.set(row, pin.mark)
     this.#mark(row, sharedBit, pin.metadata.split('\n').includes(`${shareKey}=${pin.cid}`))
     this.created[row] = pin.version === undefined ? pin.created : timeOfVersion(pin.version)
     this.types[row] = pin.isPart ? 'part' : typeByName(title)

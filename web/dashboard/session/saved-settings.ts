@@ -1,6 +1,7 @@
 /**
  * Saves dashboard settings on this device: the last peer shown, the peer that runs in this browser, the API credentials
- * (if the user opted in), and the invite and admin tokens. The cluster secret is never saved here.
+ * (if the user opted in), the invite and admin tokens, and the IDs of the accepted keys for hidden file names. The
+ * cluster secret is never saved here.
  */
 import { isUrl } from '../../../src/base/input/url.ts'
 
@@ -24,6 +25,7 @@ const tabKey = 'pinswarm:tab'
 const loginKey = (url: string): string => `pinswarm:login:${url}`
 const tokenKey = (url: string): string => `pinswarm:invite:${url}`
 const adminKey = (url: string): string => `pinswarm:admin:${url}`
+const acceptedKey = (name: string): string => `pinswarm:name-key:${name}`
 
 function read (storage: () => Storage, key: string): Readonly<Record<string, unknown>> | undefined {
   try {
@@ -121,4 +123,14 @@ export const rememberAdminToken = (url: string, token: string): void => {
 /** Forgets the credentials and the tokens. */
 export const forgetLogin = (url: string): void => {
   for (const key of [loginKey(url), tokenKey(url), adminKey(url)]) write(session, key, undefined)
+}
+
+/** Returns the ID of the key with which the user writes the hidden file names of a name. The ID is not secret. */
+export function rememberedNameKey (name: string): string | undefined {
+  const id = read(local, acceptedKey(name))?.['id']
+  return typeof id === 'string' ? id : undefined
+}
+
+export const rememberNameKey = (name: string, id: string | undefined): void => {
+  write(local, acceptedKey(name), id === undefined ? undefined : { id })
 }

@@ -2,11 +2,12 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import type { NameVersion } from '../../../src/content/versions/names.ts'
+import { keysOf } from '../../../src/content/versions/recipients.ts'
 import { sitePrefix, versionPrefix } from '../../../src/content/versions/syntax.ts'
 import type { Pin } from '../../../src/model/pin/pin.ts'
 import { recover, unpin } from '../actions.ts'
 import { hrefOfName, parsePath, type Path } from '../content/location.ts'
-import { keyringOf, recipientsHashOf } from '../encryption/keyring.ts'
+import { encryptedHeadOf, keyringOf } from '../encryption/keyring.ts'
 import { isMergeable, mergeConflicts } from '../name-merge.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { setQuery, useRoute } from '../route.ts'
@@ -21,6 +22,7 @@ import { dateOf, makeCurrent, type NameProps, removeVersion, thenShow } from './
 import { editorOf } from './name/editing.tsx'
 import { History } from './name/history.tsx'
 import { KeyNotice } from './name/key-notice.tsx'
+import { NameKeyNotice } from './name/name-key-notice.tsx'
 import { SiteNotice } from './name/site-notice.tsx'
 import { PinContent } from './pin/content.tsx'
 import { hasRetryableError, usePinDetails } from './pin/details.ts'
@@ -42,8 +44,9 @@ function VersionNotice ({ version, ...props }: VersionProps): JSX.Element | null
   const isConflict = conflicts.some(({ cid }) => cid === version.cid)
   if (isCurrent && conflicts.length === 0) return null
   const canMerge = (isCurrent || isConflict) && isMergeable(props.state)
-  // Only `pinswarm publish` changes the recipients of a name, and nothing turns its encryption off.
-  const canRestore = version.recipientsHash === recipientsHashOf(props.state)
+    && keyringOf(session).canChangePaths(props.state)
+  // Only `pinswarm publish` changes the keys of a name, and nothing turns its encryption off.
+  const canRestore = keysOf(version) === keysOf(encryptedHeadOf(props.state) ?? {})
   const merge = async (): Promise<void> => await thenShow(hrefOfName(name), mergeConflicts(session, props.state))
   return (
     <Notice tone={isCurrent || isConflict ? 'warning' : 'note'}>
@@ -82,20 +85,26 @@ function VersionNotice ({ version, ...props }: VersionProps): JSX.Element | null
   )
 }
 
-function VersionPage ({ version, path, ...props }: VersionProps & { readonly path: Path }): JSX.Element {
+function VersionPage ({ version, stored, ...props }: VersionProps & { readonly stored: Path }): JSX.Element {
   const { session, state } = props
   const { name, current } = state
   const isCurrent = version.cid === current.cid
   const isEditable = isCurrent && mayChange(session)
-  const isEncrypted = recipientsHashOf(state) !== undefined
+  const head = encryptedHeadOf(state)
+  const isEncrypted = head !== undefined
   const keyring = useChanges(keyringOf(session))
+  const { keys } = keyring
+  // Open the key for the file names. The notices and the content show why that fails.
+  useEffect(() => void keyring.nameCipherFor(state).catch(() => {}), [keys, head?.cid])
+  const path = keys.plainPath(version, stored)
   const details = usePinDetails(session, version.cid)
   const { statuses, progress, reload } = details
   // Keep showing the previous pin while the next one loads. Otherwise, the Share dialog would close when the user
   // shares the name, because sharing creates a new version.
   const lastPin = useRef<Pin>(undefined)
   const pin = lastPin.current = valueOf(details.pin) ?? lastPin.current
-  const hrefOf = (to: Path): string => hrefOfName(name, to, isCurrent ? undefined : version.cid)
+  const hrefOf = (to: Path): string =>
+    hrefOfName(name, keys.storedPath(version, to), isCurrent ? undefined : version.cid)
   useEscapeUp(session, path, hrefOf)
   const remove = async (): Promise<void> => {
     if (await unpin(session, [current.cid], new Map([[current.cid, state]]))) location.hash = pinListOf(session).href
@@ -132,6 +141,7 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
       </PageHead>
       <VersionNotice {...props} version={version} />
       <KeyNotice {...props} version={version} />
+      {mayChange(session) && <NameKeyNotice {...props} />}
       {isEditable && !isEncrypted && !current.shared && <ReadersNote session={session} />}
       {current.shared && name.startsWith(sitePrefix) && <SiteNotice session={session} name={name} />}
       <div class="pin-columns">
@@ -145,7 +155,8 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
               <PinContent
                 // Drop everything that was read with another key.
                 key={version.recipientsHash === undefined ? 'plaintext' : keyring.revision}
-                reader={keyring.readerOf(version)}
+                reader={keys.readerOf(version)}
+                path={path}
                 session={session}
                 pin={pin}
                 statuses={statuses}
@@ -197,7 +208,7 @@ export function NameView ({ session, name }: { readonly session: Session, readon
   if (state !== undefined && version !== undefined) {
     return (
       <div class="view name-view">
-        <VersionPage session={session} state={state} version={version} path={parsePath(query['path'])} />
+        <VersionPage session={session} state={state} version={version} stored={parsePath(query['path'])} />
       </div>
     )
   }

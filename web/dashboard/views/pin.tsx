@@ -2,10 +2,13 @@
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { markInMetadata } from '../../../src/content/versions/encryption-mark.ts'
 import { versionOf } from '../../../src/content/versions/record.ts'
 import type { Pin } from '../../../src/model/pin/pin.ts'
+import { isShared } from '../../../src/model/pin/sharing.ts'
 import { recover, restoreRequestOf, unpin } from '../actions.ts'
-import { hrefOfName, hrefOfPath, parsePath } from '../content/location.ts'
+import { hrefOfName, hrefOfPath, parsePath, type Path } from '../content/location.ts'
+import { keyringOf } from '../encryption/keyring.ts'
 import { titleOf } from '../format.ts'
 import { isRetryable } from '../pin-list/health.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
@@ -81,7 +84,9 @@ function Actions (
       )}
       {mayChange(session) && (
         <>
-          <ShareButton session={session} pin={pin} onChange={details.reload} />
+          {(markInMetadata(pin.metadata) === undefined || isShared(pin)) && (
+            <ShareButton session={session} pin={pin} onChange={details.reload} />
+          )}
           <Button
             icon="settings"
             onClick={() => {
@@ -122,6 +127,8 @@ function Body (
   { session, cid, details }: { readonly session: Session, readonly cid: string, readonly details: PinDetails }
 ): JSX.Element {
   const { pin, statuses, progress, reload } = details
+  const { keys, revision } = useChanges(keyringOf(session))
+  const stored = parsePath(useRoute().query['path'])
   if (pin.kind === 'loading') return <Loading text="Loading the file…" />
   if (pin.kind === 'failed') {
     return httpStatus(pin.error) === 404
@@ -129,15 +136,21 @@ function Body (
       : <ErrorState title="Could not load the file" error={pin.error} onRetry={reload} />
   }
   if (details.isGone) return <NotPinned session={session} cid={cid} last={pin.value} />
+  const mark = markInMetadata(pin.value.metadata) ?? {}
+  const hrefOfPlain = (path: Path): string => hrefOfPath(cid, keys.storedPath(mark, path))
   return (
     <div class="pin-columns">
       <PinContent
+        // Drop everything that was read with another key.
+        key={revision}
+        reader={keys.readerOf(mark)}
+        path={keys.plainPath(mark, stored)}
         session={session}
         pin={pin.value}
         statuses={statuses}
         root={cid}
         rootName={pin.value.name || cid.slice(-12)}
-        hrefOf={(path) => hrefOfPath(cid, path)}
+        hrefOf={hrefOfPlain}
         folderNote={mayChange(session)
           ? 'This folder is fixed: its files cannot be changed. For one that you can edit, choose New folder in Files.'
           : undefined}

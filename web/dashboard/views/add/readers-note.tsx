@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { hrefOfName } from '../../content/location.ts'
-import { keyringOf, recipientsHashOf } from '../../encryption/keyring.ts'
+import { encryptedHeadOf, keyringOf } from '../../encryption/keyring.ts'
 import { getName } from '../../session/get-name.ts'
 import type { Session } from '../../session/session.ts'
 import { Notice, useLoaded, valueOf } from '../../ui/index.ts'
@@ -27,9 +27,15 @@ export function ReadersNote ({ session }: { readonly session: Session }): JSX.El
 export function NameReadersNote ({ session, name }: { readonly session: Session, readonly name: string }): JSX.Element {
   const load = async (signal: AbortSignal) => await getName(session, parseName(name), signal)
   const state = valueOf(useLoaded(session, `name ${name}`, load, ['pin:removed'])[0])
-  if (state === undefined || recipientsHashOf(state) === undefined) return <ReadersNote session={session} />
+  const head = encryptedHeadOf(state)
+  if (state === undefined || head === undefined) return <ReadersNote session={session} />
   return keyringOf(session).canUpload(state)
-    ? <Notice>“{name}” is encrypted, so this page encrypts the upload. File names and sizes stay visible.</Notice>
+    ? (
+      <Notice>
+        “{name}” is encrypted, so this page encrypts the upload.{' '}
+        {head.nameKey === undefined ? 'File names and sizes' : 'Sizes'} stay visible.
+      </Notice>
+    )
     : (
       <Notice tone="warning">
         “{name}” is encrypted. Enter its key and any other recipients on <a href={hrefOfName(state.name)}>its page</a>

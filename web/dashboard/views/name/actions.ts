@@ -9,6 +9,7 @@ import { fileKey, type Shareable, shareableOf } from '../../../../src/features/s
 import { removeVersions, repin } from '../../actions.ts'
 import { hrefOfName, type Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'
+import { keyringOf } from '../../encryption/keyring.ts'
 import { listText, plural, timeOfVersion } from '../../format.ts'
 import { confirmChange, publishChange, queueUpload } from '../../name-changes.ts'
 import { redirect } from '../../route.ts'
@@ -27,6 +28,10 @@ export interface NameProps {
 /** The format of a version's date. It includes seconds, because edits often follow each other within a minute. */
 const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
 export const dateOf = (version: NameVersion): string => dateFormat.format(timeOfVersion(version))
+
+/** Returns a path of the current version as links and requests have it. */
+export const storedPathOf = ({ session, state }: NameProps, path: Path): Path =>
+  keyringOf(session).keys.storedPath(state.current, path)
 
 /** Waits for `work` and then shows `href`, unless the user has gone to another page in the meantime. */
 export async function thenShow (href: string, work: Promise<unknown>): Promise<void> {
@@ -82,17 +87,18 @@ export const titleOfEntries = (names: readonly string[]): string =>
 
 /** Removes entries of the folder `parent`, in one version. */
 export async function removeEntries (
-  { session, state }: NameProps,
+  props: NameProps,
   parent: Path,
   names: readonly string[]
 ): Promise<void> {
+  const { session, state } = props
   const { name } = state
   const title = titleOfEntries(names)
   const [subject, pronoun] = names.length === 1 ? [title, 'it'] : [listText(names), 'them']
   // For several entries, one search covers their folder.
   const count = await countLinks(
     session,
-    shareableOf(state.current, names.length === 1 ? [...parent, ...names] : parent)
+    shareableOf(state.current, storedPathOf(props, names.length === 1 ? [...parent, ...names] : parent))
   )
   const warning = count === 0
     ? ''
@@ -104,7 +110,7 @@ export async function removeEntries (
   const question = { title: `Remove ${title} from “${name}”?`, text, action: 'Remove', danger: true }
   if (await confirmChange(state, 'edit', question) === undefined) return
   const source = { kind: 'edit', entries: [], remove: names.map((each) => [...parent, each].join('/')) } as const
-  await thenShow(hrefOfName(name, parent), publishChange(session, { name, seen: state, source }))
+  await thenShow(hrefOfName(name, storedPathOf(props, parent)), publishChange(session, { name, seen: state, source }))
   toast({ text: `Removed ${title}` })
 }
 

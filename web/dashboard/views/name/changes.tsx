@@ -9,7 +9,7 @@ import {
 } from '../../../../src/content/versions/changes.ts'
 import { contentOf } from '../../../../src/content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
-import { blockReader } from '../../content/blocks.ts'
+import { blocksOf } from '../../encryption/version-blocks.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Failure, Loading, useLoaded } from '../../ui/index.ts'
 
@@ -22,10 +22,10 @@ export interface ChangesProps {
 const maxShown = 500
 const tones = { added: 'good', changed: 'busy', removed: 'bad' } as const
 
-async function loadChanges ({ session: { client }, from, to }: ChangesProps, signal: AbortSignal) {
-  const blockGet = blockReader(client, { signal })
+async function loadChanges ({ session, from, to }: ChangesProps, signal: AbortSignal) {
+  const rootOf = (version: NameVersion) => contentOf(version, blocksOf(session, version, { signal }))
   const shown: Change[] = []
-  const counts = await countChanges(changesBetween(contentOf(from, blockGet), contentOf(to, blockGet)), (change) => {
+  const counts = await countChanges(changesBetween(rootOf(from), rootOf(to)), (change) => {
     if (shown.length < maxShown) shown.push(change)
   })
   return { shown, counts }

@@ -34,7 +34,14 @@ function AddButtons (
   )
 }
 
+/** Refuses dropped files with the reason. They would otherwise go to the Add view, which does not encrypt them. */
+function RefusedDrops ({ session, state }: NameProps): null {
+  useDropTarget({ title: state.name, onItems: () => void keyringOf(session).nameCipherFor(state).catch(reportFailure) })
+  return null
+}
+
 export function editorOf (props: NameProps, path: Path): ContentEditor {
+  if (!keyringOf(props.session).canChangePaths(props.state)) return { itemActions: () => <RefusedDrops {...props} /> }
   const removing = (parent: Path, names: readonly string[]) =>
     ({ icon: 'trash', verb: 'remove', run: async () => await removeEntries(props, parent, names) }) as const
   const moving = (parent: Path, names: readonly string[]) =>

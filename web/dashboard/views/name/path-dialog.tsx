@@ -3,10 +3,11 @@ import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { hrefOfName, itemFinder, type Path } from '../../content/location.ts'
+import { keyringOf } from '../../encryption/keyring.ts'
 import { publishChange, warningsOf } from '../../name-changes.ts'
 import { openDialog } from '../../ui/dialog.tsx'
 import { Button, Dialog, Failure, Field, Loading, Notice, toast, useLoaded, valueOf } from '../../ui/index.ts'
-import { type NameProps, thenShow, titleOfEntries } from './actions.ts'
+import { type NameProps, storedPathOf, thenShow, titleOfEntries } from './actions.ts'
 
 /** Returns the reason why a new entry cannot have this name in a folder that has the names `taken`, if there is one. */
 function problemOf (name: string, taken: ReadonlySet<string>, { shared, hidden }: NameVersion): string | undefined {
@@ -70,7 +71,10 @@ function PathDialog ({ session, state, title, parent, entries, save, onClose }: 
   const [path, setPath] = useState(parent)
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
-  const find = useMemo(() => itemFinder(session.client, current.content), [session, current.content])
+  const find = useMemo(() => itemFinder(keyringOf(session).keys.readerOf(current), current.content), [
+    session,
+    current.content
+  ])
   const [loaded] = useLoaded(session, path.join('/'), async (signal) => (await find(path, { signal })).content)
   const content = valueOf(loaded)
   const folder = content?.kind === 'directory' ? content : undefined
@@ -153,7 +157,7 @@ export async function moveEntries (
       seen: state,
       source: { kind: 'edit', entries: [], move }
     })
-    await (isOpen ? thenShow(hrefOfName(state.name, [...folder, ...names]), moving) : moving)
+    await (isOpen ? thenShow(hrefOfName(state.name, storedPathOf(props, [...folder, ...names])), moving) : moving)
     toast({
       text: entries.length === 1
         ? `${title} is now “${[...folder, ...names].join('/')}”`

@@ -1,13 +1,12 @@
-/** Shows a pin's content at the path in the URL: a folder to browse, or a file with next and previous. */
+/** Shows a pin's content at a path: a folder to browse, or a file with next and previous. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import type { Item, Path } from '../../content/location.ts'
-import { itemFinder, parsePath } from '../../content/location.ts'
+import { itemFinder } from '../../content/location.ts'
 import { type Order, sorted } from '../../content/order.ts'
 import { type Content, firstEntries, maxEntries, type Reader } from '../../content/read.ts'
 import type { Copies } from '../../copies.ts'
-import { useRoute } from '../../route.ts'
 import type { ContentLinks, Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
 import { useLoaded, valueOf } from '../../ui/hooks.ts'
@@ -61,9 +60,9 @@ export interface ContentEditor {
   /** Returns the buttons for the open file or folder. */
   readonly itemActions: (content: Content) => JSX.Element
   /** Returns the buttons beside an entry of the open folder. */
-  readonly entryAction: (name: string) => JSX.Element
+  readonly entryAction?: (name: string) => JSX.Element
   /** Returns the buttons for the selected entries of the open folder. */
-  readonly selectionActions: (names: readonly string[]) => JSX.Element
+  readonly selectionActions?: (names: readonly string[]) => JSX.Element
 }
 
 interface PinContentProps {
@@ -73,8 +72,9 @@ interface PinContentProps {
   /** The CID of the content. For a version of a name, it differs from the CID of the pin. */
   readonly root: string
   readonly rootName: string
-  /** @default the session's client */
-  readonly reader?: Reader | undefined
+  readonly reader: Reader
+  /** The path of the open item, with the names that `reader` lists. */
+  readonly path: Path
   readonly hrefOf: HrefOf
   readonly editor?: ContentEditor | undefined
   /** A note below an open folder. */
@@ -82,9 +82,8 @@ interface PinContentProps {
 }
 
 export function PinContent (
-  { session, pin, statuses, root, rootName, reader = session.client, hrefOf, editor, folderNote }: PinContentProps
+  { session, pin, statuses, root, rootName, reader, path, hrefOf, editor, folderNote }: PinContentProps
 ): JSX.Element {
-  const path = parsePath(useRoute().query['path'])
   const [limit, setLimit] = useState(firstEntries)
   const [order, setOrder] = useState<Order>('name')
   const key = [limit, root, ...path].join('/')

@@ -70,9 +70,13 @@ function summaryOf ({ entries, isTruncated }: Folder): string {
 export function ItemContent (props: ItemProps): JSX.Element {
   const { item: { cid, content }, links, title, actions } = props
   if (content.kind === 'file') return <FileItem {...props} {...content} />
-  if (content.kind === 'unreadable') {
+  if (content.kind === 'unreadable' || content.kind === 'hidden') {
     return (
-      <Empty icon="lock" title="Encrypted file" action={actions}>
+      <Empty
+        icon="lock"
+        title={content.kind === 'hidden' ? 'The file names are hidden' : 'Encrypted file'}
+        action={actions}
+      >
         {content.reason.charAt(0).toUpperCase()}
         {content.reason.slice(1)}.
       </Empty>

@@ -1,6 +1,7 @@
 /** Displays and edits a pin's options. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { markInMetadata } from '../../../../src/content/versions/encryption-mark.ts'
 import type { PinEdit } from '../../../../src/model/pin/editing.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { isEverywhere } from '../../../../src/model/pin/pin.ts'
@@ -42,7 +43,8 @@ export function PinFacts (
   { session, pin, size }: { readonly session: Session, readonly pin: Pin, readonly size: number | undefined }
 ): JSX.Element {
   const nameOf = useMachineName(session)
-  const metadata = Object.entries(pin.metadata)
+  const sealed = markInMetadata(pin.metadata)?.nameKey?.sealed
+  const metadata = Object.entries(pin.metadata).filter(([, value]) => value !== sealed)
   return (
     <Panel title="Options">
       <Facts

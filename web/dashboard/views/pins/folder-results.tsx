@@ -2,7 +2,9 @@
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
 import { FolderSearch, type Match, maxMatches, type SearchRoot } from '../../content/folder-search.ts'
-import { hrefOfName, hrefOfPath } from '../../content/location.ts'
+import { hrefOfName, hrefOfPath, type Path } from '../../content/location.ts'
+import type { ContentKeys } from '../../encryption/content-keys.ts'
+import { keyringOf } from '../../encryption/keyring.ts'
 import { listText } from '../../format.ts'
 import { type PinList, pinListOf } from '../../pin-list/pin-list.ts'
 import { hrefWith } from '../../route.ts'
@@ -25,13 +27,25 @@ import { Progress, shorten, Table, useChanges, useInterval, ViewHead } from '../
 const drawInterval = 200
 
 /** Returns the listed files that are folders, or whose kind is still unknown. */
-const rootsOf = ({ table, inventory }: PinList): readonly SearchRoot[] =>
+const rootsOf = ({ table, inventory }: PinList, keys: ContentKeys): readonly SearchRoot[] =>
   table.cids.flatMap((cid, row): SearchRoot | [] => {
     if (table.isGone(row) || table.types[row] === 'part' || inventory.nonFolders.has(cid)) return []
-    const name = table.nameAt(row)?.name
-    return name === undefined
-      ? { title: table.names[row] || shorten(cid), content: cid, hrefOf: (path) => hrefOfPath(cid, path) }
-      : { title: name, content: `${cid}/content`, hrefOf: (path) => hrefOfName(name, path) }
+    const version = table.nameAt(row)?.current
+    const marked = version ?? table.markAt(row) ?? {}
+    const [reader, stored] = [keys.readerOf(marked), (path: Path): Path => keys.storedPath(marked, path)]
+    return version === undefined
+      ? {
+        title: table.names[row] || shorten(cid),
+        content: cid,
+        reader,
+        hrefOf: (path) => hrefOfPath(cid, stored(path))
+      }
+      : {
+        title: version.name,
+        content: `${cid}/content`,
+        reader,
+        hrefOf: (path) => hrefOfName(version.name, stored(path))
+      }
   })
 
 const columns: ReadonlyArray<Column<Match>> = [
@@ -66,14 +80,19 @@ function Results (
   { session, list, text }: { readonly session: Session, readonly list: PinList, readonly text: string }
 ): JSX.Element {
   const [round, setRound] = useState(0)
-  const search = useMemo(() => new FolderSearch(session.client, rootsOf(list), text), [session, list, text, round])
+  const search = useMemo(() => new FolderSearch(rootsOf(list, keyringOf(session).keys), text), [
+    session,
+    list,
+    text,
+    round
+  ])
   const [, setDrawn] = useState(0)
   const draw = useCallback(() => setDrawn((count) => count + 1), [])
   useEffect(() => {
     void search.run().then(draw)
     return () => search.cancel()
   }, [search, draw])
-  const { state, matches, unreadable, searched, roots, compared } = search
+  const { state, matches, unreadable, hidden, searched, roots, compared } = search
   useInterval(draw, state === 'running' ? drawInterval : undefined)
   const action = state === 'running'
     ? <Button onClick={() => search.cancel()}>Cancel</Button>
@@ -82,6 +101,9 @@ function Results (
     <>
       {unreadable.length > 0 && (
         <Notice tone="warning">The results may be incomplete, because {listText(unreadable)} could not be read.</Notice>
+      )}
+      {hidden.length > 0 && (
+        <Notice>The file names in {listText(hidden)} are hidden. To search them, enter the key on their page.</Notice>
       )}
       <Panel title={`Results for “${text}”`} aside={action}>
         <div>

@@ -88,7 +88,7 @@ export function rowText (list: PinList, row: number, now: number): RowText {
     type: type === 'folder' && named !== undefined ? 'editable' : type,
     sharing: named?.current.shared === true && list.links.siteOf(name)?.isServed === false
       ? 'Not served'
-      : list.sharingOf(row) || (recipientsHashOf(named) === undefined ? '' : 'Encrypted'),
+      : list.sharingOf(row) || ((recipientsHashOf(named) ?? table.markAt(row)) === undefined ? '' : 'Encrypted'),
     history: named === undefined
       ? ''
       : conflicts > 0
