@@ -1,7 +1,14 @@
-/** Tests `encryption` and `decryption` of the names calls, with an upload token and in a tab. */
+/** Tests `encryption`, `decryption` and `nameCipher` of the names calls, with an upload token and in a tab. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { DecryptionError, decryptionWith, encryptionTo, generateKey } from '../../../../src/age.ts'
+import {
+  createNameCipher,
+  DecryptionError,
+  decryptionWith,
+  encryptionTo,
+  generateKey,
+  openNameCipher
+} from '../../../../src/age.ts'
 import { createApi, createLocalApi } from '../../../../src/api/api.ts'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
 import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
@@ -10,6 +17,7 @@ import { ClusterClient, localTransport, type Transport } from '../../../../src/a
 import { blobOf } from '../../../../src/api/client/media/blobs.ts'
 import { nameClient } from '../../../../src/api/client/name-client/name-client.ts'
 import { nameRoutes, nameRoutesFor } from '../../../../src/api/routes/names.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { ageHeader } from '../../../../src/content/encryption/cipher.ts'
 import type { Names } from '../../../../src/content/versions/names.ts'
@@ -116,6 +124,51 @@ describe.each<Caller>(['token', 'token in a browser', 'tab'])('%s', (caller) => 
     expect(onServer).toHaveBeenCalledOnce()
   })
 
+  it('writes, lists and reads hidden file names by their plain paths, and sends none of them', async () => {
+    const { names, sent, server, run } = await setUp(caller)
+    const files = [file('medical/referral.pdf', secret), file('medical/診断.txt', 'two'), file('divorce', '')]
+    const first = await run(names.publish(name, files, { encryption, nameCipher: await createNameCipher(encryption) }))
+    const nameCipher = await openNameCipher(first.version.nameKey ?? expect.unreachable(), decryption)
+    const move = [{ from: 'divorce', to: 'medical/custody' }]
+    await run(names.publish(name, { kind: 'edit', move }, { nameCipher }))
+    const entries = [new File(['three'], 'biopsy')]
+    const { version } = await run(names.update(name, () => ({ kind: 'edit', entries }), { encryption, nameCipher }))
+    const read = async (path: string) => await names.read(version, { path, decryption, nameCipher })
+    const ls = async (path = '') =>
+      (await toArray(names.ls(version, { path, nameCipher }))).map((entry) => entry.name).toSorted()
+    const referral = await read('medical/referral.pdf')
+    expect([await referral.text(), referral.type]).toEqual([secret, 'application/pdf'])
+    const { length } = sent
+    expect(await (await read('medical/診断.txt')).text()).toBe('two')
+    expect(sent, 'a folder is listed once').toHaveLength(length + 1)
+    expect([await ls(), await ls('medical')]).toEqual([['biopsy', 'medical'], ['custody', 'referral.pdf', '診断.txt']])
+    await expect(ls('biopsy')).rejects.toThrow('biopsy is a file')
+    await expect(read('medical/biopsy')).rejects.toThrow('biopsy')
+    await expect(read('medical/relapse')).rejects.toMatchObject({
+      errorCode: 'path_not_found',
+      message: expect.stringContaining('medical/relapse')
+    })
+
+    const keyless = [
+      () => names.publish(name, files, { encryption }),
+      () => names.publish(name, { kind: 'edit', remove: ['biopsy'] }),
+      () => names.update(name, () => ({ kind: 'edit', move })),
+      () => names.update(name, () => ({ kind: 'edit', entries }), { encryption }),
+      () => names.read(version, { path: 'biopsy', decryption }),
+      () => names.read({ cid: version.cid, name }, { path: 'biopsy', ciphertext: true }),
+      () => toArray(names.ls(version))
+    ]
+    const onServer = vi.spyOn(server.peer.names as Names, 'publish')
+    const beforeKeyless = sent.length
+    for (const call of keyless) await expect(run<unknown>(call())).rejects.toMatchObject({ errorCode: 'names_hidden' })
+    expect(onServer).not.toHaveBeenCalled()
+    // The API of a tab is inside the browser, and refuses a change before it contacts a server.
+    const traffic = sent.slice(0, caller === 'tab' ? beforeKeyless : undefined).map(({ text }) => text).join()
+    expect(traffic).not.toMatch(/medical|referral|divorce|custody|biopsy|relapse|診|%E8%A8%BA/)
+    // A writer may have chosen the key, so a missing path is not sent in any form.
+    expect(traffic).not.toContain(nameCipher.encrypt('relapse'))
+  })
+
   it('reports progress up to the exact size of the request', async () => {
     const { names, sent, run } = await setUp(caller)
     const onUpload = vi.fn<(bytes: number, total?: number) => void>()
@@ -183,4 +236,24 @@ it('refuses options that cannot have their effect, before any request', async ()
   await expect(names.publish(name, CID.parse(version.cid), { encryption })).rejects.toThrow('cannot be encrypted')
   await expect(names.read(version, { decryption, ciphertext: true })).rejects.toThrow('not both')
   expect(sent).toEqual([])
+})
+
+it('refuses a cipher that does not fit the version, and a file name that leaves its folder', async () => {
+  const { names, sent, run } = await setUp('token')
+  const [nameCipher, other] = [await createNameCipher(encryption), await createNameCipher(encryption)]
+  await expect(names.publish(name, secret, { nameCipher })).rejects.toThrow('Pass `encryption` too')
+  await expect(names.publish(name, secret, { encryption, nameCipher: Promise.resolve(nameCipher) as never }))
+    .rejects.toThrow('awaited result')
+  expect(sent).toEqual([])
+
+  const visible = (await run(names.publish(name, [file('a', ''), file('b', '')], { encryption }))).version
+  expect(await toArray(names.ls(visible))).toMatchObject([{ name: 'a' }, { name: 'b' }])
+  const escaping = { ...nameCipher, encrypt: (text: string) => nameCipher.encrypt(`../${text}`) }
+  const options = { encryption, nameCipher: escaping, changeRecipients: true }
+  const hidden = (await run(names.publish(name, [file('a', ''), file('b', '')], options))).version
+  await expect(toArray(names.ls(hidden, { nameCipher }))).rejects.toThrow('invalid directory entry name')
+  for (const version of [visible, hidden]) {
+    await expect(names.read(version, { path: 'a', decryption, nameCipher: other }))
+      .rejects.toMatchObject({ errorCode: 'recipients_differ' })
+  }
 })
