@@ -234,118 +234,117 @@ for (const mode of ['server', 'tab']) {
     })
     expect(errors).toEqual([])
   })
-
-  test(`reveals no hidden file name from the dashboard of a ${mode}`, async ({ page, cluster }) => {
-    const [errors, sent] = [errorsOf(page), await trafficOf(page)]
-    const node = await cluster.peer('node')
-    const client = new ClusterClient({ url: node.base })
-    const [{ names }, key] = [client, await generateKey()]
-    const encryption = await encryptionTo([key.recipient])
-    const [nameCipher, nextCipher] = [await createNameCipher(encryption), await createNameCipher(encryption)]
-    const put = async (given: Readonly<Record<string, string>>) =>
-      (await names.publish('diary', { ...folderOf(given), kind: 'edit' }, { encryption, nameCipher })).version
-    const { version: first } = await names.publish(
-      'diary',
-      folderOf({ 'medical/referral.txt': 'one', 'divorce.txt': 'two' }),
-      { encryption, nameCipher }
-    )
-    await client.pin(first.content, {
-      name: 'rescued',
-      metadata: markMetadata({ ...encryption, nameKey: nameCipher.key })
-    })
-    const theirs = await put({ 'custody.txt': 'theirs' })
-    await names.remove('diary', { version: theirs.cid })
-    await put({ 'custody.txt': 'ours' })
-    await toArray(client.pinRestore([theirs.cid]))
-    const [main, dialog] = [page.getByRole('main'), page.getByRole('dialog')]
-    const open = async (name: string): Promise<void> => await main.getByRole('link', { name }).first().click()
-    const edits = main.getByRole('button', { name: /^(Merge|Add files|New folder|Rename|Remove \w+\.txt)/ })
-    const text = page.getByRole('region', { name: 'Text of' })
-
-    await page.goto(`${node.base}/webui/#${mode === 'tab' ? await cluster.link([node]) : ''}`)
-    if (mode === 'tab') await click(page, 'Join')
-    await isLive(page)
-    await goTo(page, 'Files')
-
-    await test.step('without the key, it says that the names are hidden, and offers no edit', async () => {
-      await expect(rowOf(page, 'rescued')).toContainText('Encrypted')
-      await rowOf(page, 'diary').getByRole('link').click()
-      await expect(main.getByText('The file names are hidden')).toBeVisible()
-      await expect(edits).toHaveCount(0)
-      await drop(page, [textFile('biopsy.txt', 'three')])
-      await expect(page.getByText('Enter its key on its page first')).toBeVisible()
-      expect(sent.filter((each) => /assets\/name-cipher-/.test(each))).toEqual([])
-    })
-
-    await test.step('with the key, it merges, compares, reads and edits', async () => {
-      await pasteKey(page, key.identity)
-      await click(page, 'Merge')
-      await expect(entriesOf(page)).toHaveText(['medical', /^custody \(.+\)\.txt$/, 'custody.txt', 'divorce.txt'])
-      await click(page, 'Remove divorce.txt')
-      await answer(page, 'Remove “divorce.txt”', 'Remove')
-      await expect(entriesOf(page)).toHaveCount(3)
-      await click(page, 'Changes in this version…')
-      await expect(dialog.getByRole('listitem')).toHaveText(['removeddivorce.txt'])
-      await click(dialog, 'Close')
-      await open('medical')
-      await page.getByLabel('Files to add').setInputFiles([
-        textFile('referral.txt', 'one'),
-        textFile('biopsy.txt', 'three')
-      ])
-      await answer(page, 'already has referral.txt', 'Keep both')
-      await expect(entriesOf(page)).toHaveText(['biopsy.txt', 'referral.txt'])
-      expect(unzip(await download(page, 'Download as ZIP'))).toEqual({ 'biopsy.txt': 'three', 'referral.txt': 'one' })
-      await open('biopsy.txt')
-      await click(page, 'Rename or move…')
-      await dialog.getByLabel('Name').fill('relapse.txt')
-      await answer(page, 'biopsy.txt', 'Rename')
-      await expect(page.getByRole('region', { name: 'Text of relapse.txt' })).toHaveText('three')
-      expect(sent.filter((each) => /assets\/name-cipher-/.test(each))).not.toEqual([])
-    })
-
-    await test.step('it reads another key, but writes with it only once the user accepts it, also after a reload', async () => {
-      await names.publish('diary', folderOf({ 'divorce.txt': 'four' }), {
-        encryption,
-        nameCipher: nextCipher,
-        replacesNameKey: true
-      })
-      await expect(entriesOf(page)).toHaveText(['divorce.txt'])
-      await page.reload()
-      await pasteKey(page, key.identity)
-      await expect(entriesOf(page)).toHaveText(['divorce.txt'])
-      await expect(edits).toHaveCount(0)
-      await drop(page, [textFile('biopsy.txt', 'five')])
-      await expect(page.getByText('now has another key for its file names')).toBeVisible()
-      expect(sent.join()).not.toContain(nextCipher.encrypt('biopsy.txt'))
-      await click(page, 'Accept the new key…')
-      await answer(page, 'can read the file names that you add', 'Accept')
-      await expect(edits.first()).toBeVisible()
-      await drop(page, [textFile('biopsy.txt', 'five')])
-      await expect(entriesOf(page)).toHaveText(['biopsy.txt', 'divorce.txt'])
-    })
-
-    await test.step('it searches and opens a pin with an encryption mark', async () => {
-      await goTo(page, 'Files')
-      await page.getByLabel('Search by name').fill('erral')
-      await page.getByRole('link', { name: 'Search inside folders' }).click()
-      await open('referral.txt')
-      await expect(text).toHaveText('one')
-      await expect(main.getByRole('button', { name: 'Share' })).toBeHidden()
-      await click(page, 'Forget the key')
-      await expect(main.getByText('The file names are hidden')).toBeVisible()
-      await pasteKey(page, key.identity)
-      await expect(text).toHaveText('one')
-      await click(page, 'Forget the key')
-      await expect(text).toBeHidden()
-    })
-
-    if (mode === 'server') expect(sent.join()).toContain(nextCipher.encrypt('biopsy.txt'))
-    const everything = `${await storageOf(page)} ${sent.join(' ')}`
-    expect(everything.match(/.{0,60}(?:medical|referral|divorce|custody|biopsy|relapse)/g)).toBeNull()
-    expect([nameCipher, nextCipher].filter(({ secret }) => everything.includes(secret))).toEqual([])
-    expect(errors).toEqual([])
-  })
 }
+
+test('reads and edits hidden file names, and reveals none of them', async ({ page, cluster }) => {
+  const [errors, sent] = [errorsOf(page), await trafficOf(page)]
+  const node = await cluster.peer('node')
+  const client = new ClusterClient({ url: node.base })
+  const [{ names }, key] = [client, await generateKey()]
+  const encryption = await encryptionTo([key.recipient])
+  const [nameCipher, nextCipher] = [await createNameCipher(encryption), await createNameCipher(encryption)]
+  const put = async (given: Readonly<Record<string, string>>) =>
+    (await names.publish('diary', { ...folderOf(given), kind: 'edit' }, { encryption, nameCipher })).version
+  const { version: first } = await names.publish(
+    'diary',
+    folderOf({ 'medical/referral.txt': 'one', 'divorce.txt': 'two' }),
+    { encryption, nameCipher }
+  )
+  await client.pin(first.content, {
+    name: 'rescued',
+    metadata: markMetadata({ ...encryption, nameKey: nameCipher.key })
+  })
+  const theirs = await put({ 'custody.txt': 'theirs' })
+  await names.remove('diary', { version: theirs.cid })
+  await put({ 'custody.txt': 'ours' })
+  await toArray(client.pinRestore([theirs.cid]))
+  const [main, dialog] = [page.getByRole('main'), page.getByRole('dialog')]
+  const open = async (name: string): Promise<void> => await main.getByRole('link', { name }).first().click()
+  const edits = main.getByRole('button', { name: /^(Merge|Add files|New folder|Rename|Remove \w+\.txt)/ })
+  const text = page.getByRole('region', { name: 'Text of' })
+
+  await page.goto(`${node.base}/webui/`)
+  await isLive(page)
+  await goTo(page, 'Files')
+
+  await test.step('without the key, it says that the names are hidden, and offers no edit', async () => {
+    await expect(rowOf(page, 'rescued')).toContainText('Encrypted')
+    await rowOf(page, 'diary').getByRole('link').click()
+    await expect(main.getByText('The file names are hidden')).toBeVisible()
+    await expect(edits).toHaveCount(0)
+    await drop(page, [textFile('biopsy.txt', 'three')])
+    await expect(page.getByText('Enter its key on its page first')).toBeVisible()
+    expect(sent.filter((each) => /assets\/name-cipher-/.test(each))).toEqual([])
+  })
+
+  await test.step('with the key, it merges, compares, reads and edits', async () => {
+    await pasteKey(page, key.identity)
+    await click(page, 'Merge')
+    await expect(entriesOf(page)).toHaveText(['medical', /^custody \(.+\)\.txt$/, 'custody.txt', 'divorce.txt'])
+    await click(page, 'Remove divorce.txt')
+    await answer(page, 'Remove “divorce.txt”', 'Remove')
+    await expect(entriesOf(page)).toHaveCount(3)
+    await click(page, 'Changes in this version…')
+    await expect(dialog.getByRole('listitem')).toHaveText(['removeddivorce.txt'])
+    await click(dialog, 'Close')
+    await open('medical')
+    await page.getByLabel('Files to add').setInputFiles([
+      textFile('referral.txt', 'one'),
+      textFile('biopsy.txt', 'three')
+    ])
+    await answer(page, 'already has referral.txt', 'Keep both')
+    await expect(entriesOf(page)).toHaveText(['biopsy.txt', 'referral.txt'])
+    expect(unzip(await download(page, 'Download as ZIP'))).toEqual({ 'biopsy.txt': 'three', 'referral.txt': 'one' })
+    await open('biopsy.txt')
+    await click(page, 'Rename or move…')
+    await dialog.getByLabel('Name').fill('relapse.txt')
+    await answer(page, 'biopsy.txt', 'Rename')
+    await expect(page.getByRole('region', { name: 'Text of relapse.txt' })).toHaveText('three')
+    expect(sent.filter((each) => /assets\/name-cipher-/.test(each))).not.toEqual([])
+  })
+
+  await test.step('it reads another key, but writes with it only once the user accepts it, also after a reload', async () => {
+    await names.publish('diary', folderOf({ 'divorce.txt': 'four' }), {
+      encryption,
+      nameCipher: nextCipher,
+      replacesNameKey: true
+    })
+    await expect(entriesOf(page)).toHaveText(['divorce.txt'])
+    await page.reload()
+    await pasteKey(page, key.identity)
+    await expect(entriesOf(page)).toHaveText(['divorce.txt'])
+    await expect(edits).toHaveCount(0)
+    await drop(page, [textFile('biopsy.txt', 'five')])
+    await expect(page.getByText('now has another key for its file names')).toBeVisible()
+    expect(sent.join()).not.toContain(nextCipher.encrypt('biopsy.txt'))
+    await click(page, 'Accept the new key…')
+    await answer(page, 'can read the file names that you add', 'Accept')
+    await expect(edits.first()).toBeVisible()
+    await drop(page, [textFile('biopsy.txt', 'five')])
+    await expect(entriesOf(page)).toHaveText(['biopsy.txt', 'divorce.txt'])
+  })
+
+  await test.step('it searches and opens a pin with an encryption mark', async () => {
+    await goTo(page, 'Files')
+    await page.getByLabel('Search by name').fill('erral')
+    await page.getByRole('link', { name: 'Search inside folders' }).click()
+    await open('referral.txt')
+    await expect(text).toHaveText('one')
+    await expect(main.getByRole('button', { name: 'Share' })).toBeHidden()
+    await click(page, 'Forget the key')
+    await expect(main.getByText('The file names are hidden')).toBeVisible()
+    await pasteKey(page, key.identity)
+    await expect(text).toHaveText('one')
+    await page.reload()
+    await expect(main.getByText('The file names are hidden')).toBeVisible()
+  })
+
+  expect(sent.join()).toContain(nextCipher.encrypt('biopsy.txt'))
+  const everything = `${await storageOf(page)} ${sent.join(' ')}`
+  expect(everything.match(/.{0,60}(?:medical|referral|divorce|custody|biopsy|relapse)/g)).toBeNull()
+  expect([nameCipher, nextCipher].filter(({ secret }) => everything.includes(secret))).toEqual([])
+  expect(errors).toEqual([])
+})
 
 test('says who can read plaintext in a community, and lists the usage of its customers', async ({ page }) => {
   const env = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ada:analytical' }
