@@ -8,3 +8,4 @@ export { decryptionWith, encryptionTo, generateKey } from './content/encryption/
 export { type Decryption, DecryptionError, type Encryption, InvalidKeyError } from './content/encryption/cipher.ts'
 export type { NameCipher, NameKey } from './content/encryption/hidden-names.ts'
 export { createNameCipher, openNameCipher } from './content/encryption/name-cipher.ts'
+export type { KeyProblem } from './content/encryption/key-text.ts'

@@ -62,7 +62,6 @@ const portable = [
   'src/base/{encoding/parse-address,encoding/msgpack/*,observations/*}',
   'src/content/{adder/shards,ipfs/dag/*,ipfs/space/*,ipfs/kubo/http,ipfs/kubo/responses}',
   'src/features/{alerts,editing,repair,sharing}/**/*',
-  'src/features/publishing/daily-history',
   'src/model/pin/*',
   'src/network/{exchange,monitor,rpc}/*',
   'src/network/transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'

@@ -62,6 +62,7 @@ export function folderOptionsOf (options: SendFolderOptions, state: NameState | 
     encryptTo: listOf(encryptTo),
     hideNames: options.hideNames,
     allowPlaintext,
+    allowKeys: options.allowKeys,
     preserveMode,
     preserveMtime,
     ofJob,

@@ -112,12 +112,14 @@ export interface SendFolderOptions extends FolderCallOptions {
   readonly ignoreFile?: readonly string[] | undefined
   readonly excludeBase?: string | undefined
   readonly unexclude?: readonly string[] | undefined
+  /** The public keys. Unlike the flag, it takes no file. */
   readonly encryptTo?: readonly string[] | undefined
   /**
    * Whether an encrypted name hides its file names. `publishFolder` converts an existing name that differs.
    * @default as the name or the folder has it, and otherwise false
    */
   readonly hideNames?: boolean | undefined
+  readonly allowKeys?: boolean | undefined
   readonly allowPlaintext?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined

@@ -128,6 +128,7 @@ function withSettingsOf (record: FolderRecord, other: FolderRecord | undefined):
     exclusions,
     unexcluded: unexcluded.filter((text) => !exclusions.some(({ given }) => given === text)),
     plaintext: [...new Set([...record.plaintext, ...other.plaintext])],
+    allowedKeys: record.allowedKeys ?? other.allowedKeys,
     excluded: { ...other.excluded, ...record.excluded },
     isIncomplete: record.isIncomplete ?? other.isIncomplete,
     sending: record.sending ?? other.sending,
@@ -146,6 +147,7 @@ function distrusted (record: FolderRecord, root: string): FolderRecord {
     exclusions,
     unexcluded: [],
     plaintext: [],
+    allowedKeys: undefined,
     reported: [],
     identities: undefined,
     synced: undefined

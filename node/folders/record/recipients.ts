@@ -1,7 +1,8 @@
 /** Finds the public keys that a folder remembers, without asking a server. */
 import { decodeFolderRecord } from '../../../src/features/folders/record-codec.ts'
 import type { ClientContext } from '../../client/context.ts'
-import { filesIn, readOwnFile, recordsAmong, recordsInside, shortHash, stateFolder, withoutChecksum } from './places.ts'
+import { stateFolder } from '../../client/state-folder.ts'
+import { filesIn, readOwnFile, recordsAmong, recordsInside, shortHash, withoutChecksum } from './places.ts'
 
 /** Lists the names for which the file or folder at a real path has an intact record with recipients. */
 export async function encryptedNamesOf (

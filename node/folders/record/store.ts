@@ -129,8 +129,10 @@ export class RecordStore {
   async #withOthersSettings (wanted: FolderRecord): Promise<FolderRecord> {
     if (await stampOf(this.#context, this.#key, this.#root) === this.#stamp) return wanted
     const { record, origin } = await loadRecord(stateFolder(this.#context.environment), this.#key, this.#root)
-    const keys = (['merges', 'recipients', 'nameKey', 'exclusions', 'unexcluded', 'plaintext'] as const)
-      .filter((key) => record[key] !== undefined && isDeepStrictEqual(wanted[key], this.record[key]))
+    const keys = (['merges', 'recipients', 'nameKey', 'exclusions', 'unexcluded', 'plaintext', 'allowedKeys'] as const)
+      .filter((key) =>
+        (record[key] !== undefined || key === 'allowedKeys') && isDeepStrictEqual(wanted[key], this.record[key])
+      )
     const isUsable = origin === 'own' || origin === 'path'
     return { ...wanted, ...isUsable && Object.fromEntries(keys.map((key) => [key, record[key]])) }
   }

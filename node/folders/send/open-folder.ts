@@ -24,8 +24,10 @@ import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
 import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './folder-encryption.ts'
 import { withNameCipher } from './folder-names.ts'
+import { warnOfStoredKeys } from './key-reports.ts'
 import { listSource } from './list-source.ts'
 import { type DiskTree, diskTree } from './local-tree.ts'
+import { checkNewRecipients } from './new-recipients.ts'
 import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
 import { isSite, requireShareable } from './site-checks.ts'
 import type { OpenSource } from './source.ts'
@@ -161,6 +163,9 @@ export async function openFolder (
     merges: merges === true,
     isSync: sync !== undefined
   })
+  if (encryption !== undefined) {
+    checkNewRecipients(encryption, before, { record: stored, origin }, options.changeRecipients)
+  }
   const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
   const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
   const confirmed = new Set(options.confirm)
@@ -173,6 +178,9 @@ export async function openFolder (
     flags: walkFlags(attributes),
     exclusions,
     ownExclusions,
+    record: stored,
+    caches,
+    recipients: encryption?.recipients,
     isEncrypted: scope?.leavesOut
   })
   const { content } = source
@@ -204,13 +212,17 @@ export async function openFolder (
   if (sync === undefined && (!options.full || !(isMerge || dryRun))) await cache.load()
   // The cache of 0.6.0 is the only record of what a folder had.
   if (dryRun && (!store.hasBase || encryption !== undefined)) cache.freeze()
+  await warnOfStoredKeys(context, source.keyFiles, current, isMerge)
   const leftOut = [...scope?.leftOut ?? []]
-  const scopeHash = shortHash(JSON.stringify([applied, share && options.hidden, leftOut]))
+  const scopeHash = shortHash(
+    JSON.stringify([applied, share && options.hidden, leftOut, source.keyFiles, walk.keys.allowed])
+  )
   const record: FolderRecord = {
     ...stored,
     merges,
     exclusions,
     unexcluded,
+    allowedKeys: walk.keys.allowed,
     plaintext: scope?.allowed ?? stored.plaintext,
     ...sync
       && syncFields(stored, { scope: scopeHash, keys, isEmpty: source.totals.files === 0, isJob: isUnattended(job) })
@@ -219,13 +231,14 @@ export async function openFolder (
     ...options.version,
     ...jobOptions(job, sync !== undefined),
     ...attributes.options,
+    ...share && walk.keys.allowed !== undefined && { allowKeys: true },
     // A sync counts files instead, because removing one large file is an ordinary change.
     refuseShrink: !confirmed.has('shrink') && sync === undefined,
     recipientsHash: encryption?.recipientsHash,
     // A token that cannot read the name leaves it to the server whether the recipients change.
     changeRecipients: state === undefined ? options.changeRecipients : isChange && encryption?.replacesNameKey !== true,
     nameKey: encryption?.nameCipher?.key,
-    replacesNameKey: encryption?.replacesNameKey
+    replacesNameKey: encryption && options.hideNames === false ? true : encryption?.replacesNameKey
   }
   return {
     ...before,

@@ -25,6 +25,7 @@ import type { RecordStore } from '../record/store.ts'
 import { rereadDays } from './file-cache.ts'
 import { requireHoldable } from './files-in-use.ts'
 import type { FolderEncryption } from './folder-encryption.ts'
+import { alertOfLeftOutKeys } from './key-reports.ts'
 import { type Decide, type OpenFolder, subjectOf } from './open-folder.ts'
 import { placeRescue, type Rescue, rescueRefusal, storeRescue } from './rescue.ts'
 import { saveRecord } from './settings.ts'
@@ -89,6 +90,7 @@ function tightened ({ record: old }: RecordStore, record: FolderRecord): FolderR
     merges: old.merges === true || record.merges,
     exclusions: [...dropped, ...record.exclusions],
     unexcluded: record.unexcluded.filter((text) => old.unexcluded.includes(text)),
+    allowedKeys: old.allowedKeys && record.allowedKeys?.filter((path) => old.allowedKeys?.includes(path)),
     plaintext: record.plaintext.filter((path) => old.plaintext.includes(path))
   }
 }
@@ -105,6 +107,7 @@ async function acceptNameKey (context: ClientContext, name: string, { nameCipher
  */
 async function rememberOptions (context: ClientContext, folder: OpenFolder): Promise<FolderRecord> {
   const [{ job }, { name, state, isReadable, store, record, encryption, leftOut, content }] = [context, folder]
+  await alertOfLeftOutKeys(context, folder)
   const unreported = leftOut.filter((path) => !record.reported.includes(path))
   if (isUnattended(job) && unreported.length > 0) {
     job?.report({
@@ -128,7 +131,7 @@ async function rememberOptions (context: ClientContext, folder: OpenFolder): Pro
     ...timeless !== undefined && { knowsOfRereads: true },
     ...takesKeys && encryption && { recipients: encryption.recipients },
     ...takesKeys && state && encryption && await acceptNameKey(context, name, encryption),
-    ...job && { reported: leftOut }
+    ...job && { reported: [...leftOut, ...folder.keyFiles] }
   }
   // An empty base would make the next publish take every file of the name for someone else's.
   const author = isReadable && (record.merges === true || record.base.size > 0) ? state?.current.author : undefined

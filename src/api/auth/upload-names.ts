@@ -130,6 +130,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
           replaces,
           request,
           attempt,
+          allowKeys: options.allowKeys,
           refuseShrink,
           size,
           preserveMode,

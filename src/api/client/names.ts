@@ -16,7 +16,7 @@ import type {
   PublishResult
 } from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
-import { parseName } from '../../content/versions/syntax.ts'
+import { parseName, usersPrefix } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import { encryptedPrefix, hiddenPrefix, namesApi } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
@@ -139,7 +139,8 @@ export function nameCalls (client: JsonClient): NameCalls {
       }
       const { signal, onUpload, isPlainName, ...options } = all
       const isEncrypted = options.recipientsHash !== undefined
-      const source = isPlainName === true && !isEncrypted
+      // An upload token may require encryption, which only the check reveals.
+      const source = isPlainName === true && !isEncrypted && !name.startsWith(usersPrefix)
         ? given
         : await checkedSource(client, parseName(name), given, { ...options, signal })
       const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
@@ -157,6 +158,7 @@ export function nameCalls (client: JsonClient): NameCalls {
         'allow-thinning': options.allowThinning,
         'allow-fewer-copies': options.allowFewerCopies,
         'default-keep-for': options.defaultKeepFor,
+        'allow-keys': options.allowKeys,
         'refuse-shrink': options.refuseShrink,
         'preserve-mode': options.preserveMode,
         'preserve-mtime': options.preserveMtime,

@@ -104,6 +104,7 @@ export const namesApi = define({
       ),
       'allow-thinning': flag.about('let `default-keep-for` yield at 1,000 versions, even without daily versions'),
       merges: flag.about('set whether the version records that folders are merged into the name'),
+      'allow-keys': flag.about('let a shared version have uploaded files that hold an age private key'),
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
       'preserve-mode': flag.about('store the modes of the uploaded entries'),
       'preserve-mtime': flag.about('store the modification times of the uploaded entries'),

@@ -101,6 +101,7 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         defaultKeepFor: input['default-keep-for'],
         allowThinning: input['allow-thinning'],
         merges: input.merges,
+        allowKeys: input['allow-keys'],
         refuseShrink: input['refuse-shrink'],
         preserveMode: input['preserve-mode'],
         preserveMtime: input['preserve-mtime'],

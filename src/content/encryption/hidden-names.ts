@@ -42,7 +42,7 @@ export const hiddenPath = ({ encrypt }: NameCipher, path: string): string =>
 
 /** Decrypts the segments in the message of an error, and returns that error. */
 export function withPlainNames<T> ({ decrypt }: NameCipher, error: T): T {
-  if (!(error instanceof Error) || !/[a-z2-7]{77}/.test(error.message)) return error
+  if (!(error instanceof Error)) return error
   const message = error.message.replaceAll(/[a-z2-7]{77,}/g, (text) => {
     try {
       return decrypt(text).toWellFormed()
@@ -50,7 +50,7 @@ export function withPlainNames<T> ({ decrypt }: NameCipher, error: T): T {
       return text
     }
   })
-  return Object.assign(error, { message })
+  return message === error.message ? error : Object.assign(error, { message })
 }
 
 /** Returns the error for an operation on paths that lacks the key. `remedy` is a sentence without its final period. */

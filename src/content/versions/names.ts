@@ -222,6 +222,8 @@ export interface PublishOptions extends AbortOptions {
   readonly allowThinning?: boolean | undefined
   /** The value for the version's `merges`. It alone does not create a version. @internal */
   readonly merges?: boolean | undefined
+  /** Lets a shared version have uploaded files that hold an age private key. @default false */
+  readonly allowKeys?: boolean | undefined
   /** Refuses content that is smaller than half of the current version. @default false */
   readonly refuseShrink?: boolean | undefined
   /** Stores the `mode` of the uploaded entries. This changes their CIDs. @default false */

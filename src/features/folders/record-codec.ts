@@ -42,6 +42,7 @@ const header = json.struct({
   ),
   unexcluded: texts,
   plaintext: json.listOf(path),
+  allowedKeys: json.optional(json.listOf(path)),
   reported: json.listOf(path),
   excluded: json.mapOf(path),
   isIncomplete: json.optional(json.boolean),

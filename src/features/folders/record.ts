@@ -97,7 +97,9 @@ export interface FolderSettings {
   readonly unexcluded: readonly string[]
   /** The encrypted subfolders that may be stored as plaintext. The empty path stands for a folder around this one. */
   readonly plaintext: readonly string[]
-  /** The encrypted subfolders that were left out, and have been reported. */
+  /** The files that are stored although they hold a private key. */
+  readonly allowedKeys?: readonly string[] | undefined
+  /** The encrypted subfolders and the private keys that were left out, and have been reported. */
   readonly reported: readonly string[]
   /** True once the user has been told that a disk of the folder has no change times. */
   readonly knowsOfRereads?: boolean | undefined

@@ -96,7 +96,7 @@ export class Publication {
     this.#components = components
     this.#request = request
     this.#base = base
-    this.#check = request.share === true ? new SharedContentCheck(name, hidden) : undefined
+    this.#check = request.share === true ? new SharedContentCheck(name, hidden, request.allowKeys) : undefined
     this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
     // Prefer the current holders while they respond and have space, because versions can share blocks only on the same peer.
     const allocate: AdderComponents['allocate'] = (options, fitOf) => {
@@ -116,7 +116,9 @@ export class Publication {
     const given = abortableEntries(source.entries, signal)
     const checked = (entries: typeof given) =>
       encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
-    if (source.kind === 'file') return await importSingleFile(checked(given), this.#put, this.#request)
+    if (source.kind === 'file') {
+      return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#put, this.#request)
+    }
     const folder = source.kind === 'edit' ? await this.#openBase(source) : new FolderEdit()
     const earlier = new EarlierContent({
       name,

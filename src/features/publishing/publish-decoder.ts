@@ -40,6 +40,7 @@ const optionFields = {
   ...fieldsOf(
     [
       'share',
+      'allowKeys',
       'refuseShrink',
       'preserveMode',
       'preserveMtime',

@@ -1,5 +1,5 @@
 /** Collects the versions of one name as their pins arrive, in any order. */
-import { newestFirst, stateOf } from '../../../src/content/versions/history.ts'
+import { currentFirst, stateOf } from '../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
 
 export class NameGroup<Pin extends { readonly version: NameVersion }> {
@@ -20,7 +20,7 @@ export class NameGroup<Pin extends { readonly version: NameVersion }> {
   put (pin: Pin): void {
     this.#pins.set(pin.version.cid, pin)
     this.#state = undefined
-    if (this.#current === undefined || newestFirst(pin.version, this.#current.version) <= 0) this.#current = pin
+    if (this.#current === undefined || currentFirst(pin.version, this.#current.version) <= 0) this.#current = pin
   }
 
   remove (cid: string): void {

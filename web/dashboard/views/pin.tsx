@@ -17,6 +17,7 @@ import { hrefOf, redirect, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Button, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
+import { KeyNotice } from './name/key-notice.tsx'
 import { PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
 import { hasRetryableError, usePinDetails } from './pin/details.ts'
@@ -139,34 +140,37 @@ function Body (
   const mark = markInMetadata(pin.value.metadata) ?? {}
   const hrefOfPlain = (path: Path): string => hrefOfPath(cid, keys.storedPath(mark, path))
   return (
-    <div class="pin-columns">
-      <PinContent
-        // Drop everything that was read with another key.
-        key={revision}
-        reader={keys.readerOf(mark)}
-        path={keys.plainPath(mark, stored)}
-        session={session}
-        pin={pin.value}
-        statuses={statuses}
-        root={cid}
-        rootName={pin.value.name || cid.slice(-12)}
-        hrefOf={hrefOfPlain}
-        folderNote={mayChange(session)
-          ? 'This folder is fixed: its files cannot be changed. For one that you can edit, choose New folder in Files.'
-          : undefined}
-      />
-      <div class="pin-column">
-        <PinHolders
+    <>
+      <KeyNotice session={session} version={mark} />
+      <div class="pin-columns">
+        <PinContent
+          // Drop everything that was read with another key.
+          key={revision}
+          reader={keys.readerOf(mark)}
+          path={keys.plainPath(mark, stored)}
           session={session}
           pin={pin.value}
           statuses={statuses}
-          progress={progress}
-          onRetry={reload}
-          onQueryAll={details.queryAll}
+          root={cid}
+          rootName={pin.value.name || cid.slice(-12)}
+          hrefOf={hrefOfPlain}
+          folderNote={mayChange(session)
+            ? 'This folder is fixed: its files cannot be changed. For one that you can edit, choose New folder in Files.'
+            : undefined}
         />
-        <SizedFacts session={session} pin={pin.value} />
+        <div class="pin-column">
+          <PinHolders
+            session={session}
+            pin={pin.value}
+            statuses={statuses}
+            progress={progress}
+            onRetry={reload}
+            onQueryAll={details.queryAll}
+          />
+          <SizedFacts session={session} pin={pin.value} />
+        </div>
       </div>
-    </div>
+    </>
   )
 }
 

@@ -6,7 +6,9 @@ import { formatBytes } from '../../../../src/api/overview/format.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { asObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { nameNotFound } from '../../../../src/content/versions/names.ts'
 import { command, type CtlContext, DamageError, UsageError } from '../command.ts'
+import { typedNameFinder } from '../lookup/requests.ts'
 
 /** The maximum number of names to list in the text. */
 const maxShown = 10
@@ -64,7 +66,9 @@ export async function printAccountStatus (context: CtlContext, names: readonly s
   const [{ client, out, signal }, found] = [context, await findAccount(context)]
   if (found === undefined) return false
   if (names.length === 0) await printAccount(context, found)
+  const find = typedNameFinder(context)
   for (const name of names) {
+    if (await find(name) === undefined) throw nameNotFound(name)
     for await (const file of accountClient(client).files({ name, signal })) {
       await out.value({ ...file }, () => `${printable(file.name)} ${stateTexts[file.state]}\n`)
     }

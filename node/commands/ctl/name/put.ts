@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { pathBelow } from '../../../../src/content/ipfs/dag/path-below.ts'
 import { previewMerge } from '../../../../src/content/versions/merge/preview.ts'
 import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 import { explainRefusal, localAuthor } from '../../../client/merge-heads.ts'
@@ -11,14 +12,17 @@ import { StoredPaths } from '../../../client/stored-paths.ts'
 import { allowedHidden, publishOptionsOf } from '../../../client/version-options.ts'
 import { rootOf } from '../../../client/versions.ts'
 import { realPathOf } from '../../../folders/disk/files.ts'
+import { requireUnmixed } from '../../../folders/disk/key-files.ts'
 import { type AttributeFlags, LocalWalk } from '../../../folders/disk/local-walk.ts'
 import { type PutCipher, requireRecipients } from '../../../folders/put/cipher.ts'
 import { placedEntries, placeEntries, type Placement, totalsOf } from '../../../folders/put/placements.ts'
 import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { attributeWarnings, resolveAttributes } from '../../../folders/send/attributes.ts'
+import { warnOfStoredKeys } from '../../../folders/send/key-reports.ts'
 import { isSite } from '../../../folders/send/site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from '../../../folders/send/source.ts'
-import { command, type CommandContext, repeated, toggle, UsageError, type Values } from '../command.ts'
+import { recipientsFlag } from '../../recipients-flag.ts'
+import { command, type CommandContext, toggle, UsageError, type Values } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
 import { hasTerminal } from '../lists/lists.ts'
@@ -32,7 +36,7 @@ import { askToReplace, nameToCreate } from './put-questions.ts'
 import { previewPlacements, printPlacements, replacedPaths } from './put-report.ts'
 
 const cipherFlags = {
-  encryptTo: repeated('age1…', 'encrypt each file to this age public key; give all keys of the name'),
+  encryptTo: recipientsFlag('give all keys of the name'),
   hideNames: toggle('with --encrypt-to, create a name that also hides its file names'),
   identity: { ...decryptFlags.identity, help: 'with --encrypt-to, a key file with which to recognize stored files' }
 } as const
@@ -92,6 +96,7 @@ async function openSources (
   })
   const sources: OpenSource[] = []
   for (const path of paths) sources.push(await openSource(walk, path, await scopes.open(realPathOf(path))))
+  note(context, ...await walk.keys.ownKeyWarnings(cipher.encryption?.recipients))
   checkSources(context, walk, sources, options)
   return { walk, sources, scopes }
 }
@@ -111,6 +116,8 @@ async function plan (
     const name = basename(path) === '.' ? '' : basename(resolve(path))
     return { content, totals, top: await destinationOf(target, name, stored, content.kind === 'file') }
   }))
+  const keyFiles = placed.flatMap(({ top }, at) => sources[at]?.keyFiles.map((path) => pathBelow(top, path)) ?? [])
+  await warnOfStoredKeys(context, keyFiles, state?.current, true)
   const label = keepBoth ? { author: localAuthor(context.flags.share), time: Date.now() } : undefined
   return { stored, placements: await placeEntries(context, placed, stored, label, context.cipher) }
 }
@@ -154,6 +161,7 @@ function editOf (
     options: {
       size: encryption?.sizeOf(uploaded) ?? uploaded.bytes,
       recipientsHash: encryption?.recipientsHash,
+      allowKeys: flags.share ? flags.allowKeys : undefined,
       refuseShrink: !flags.allowShrink
     }
   }
@@ -168,6 +176,7 @@ async function run (context: Context): Promise<void> {
   const nameCipher = state === undefined && flags.hideNames && cipher.encryption
     ? await newNameCipher(context, cipher.encryption)
     : undefined
+  if (state === undefined) requireUnmixed(cipher.encryption?.recipients ?? [])
   const attributes = await resolveAttributes(context, flags, state)
   const { walk, sources, scopes } = await openSources(context, paths, state, attributes.flags)
   const modes = sources.map(({ content }) => [content, content.useAttributes(attributes)] as const)
@@ -236,6 +245,7 @@ async function run (context: Context): Promise<void> {
   })
   if (flags.wait) await requireInCurrent(context, version, edit.placements, cipher)
   walk.requireUnmodified('the version', 'Run the command again')
+  if (flags.wait) walk.keys.requireNoneLeftOut()
 }
 
 export const put = command({
@@ -248,7 +258,7 @@ PATH is the place inside the name, by default the name of the source in the top 
 
 A file replaces the file at its path, unless you give --keep-both. A folder is merged with the folder at its path, and nothing is removed. Each replaced file is named. On a terminal, a folder or several sources replace files only after a confirmation.
 
-A file whose bytes are already there keeps its CID, unless you give --preserve-mode or --preserve-mtime. Dotfiles and the folders of pinswarm are treated as by \`publish\`.
+A file whose bytes are already there keeps its CID, unless you give --preserve-mode or --preserve-mtime. Dotfiles, private keys and the folders of pinswarm are treated as by \`publish\`.
 
 Encryption does not hide sizes, and does not prove who wrote a file. A name that this command creates hides its file names only with --hide-names. An encrypted name needs --encrypt-to with all of its public keys. The option can create an encrypted name, but only \`publish\` encrypts an existing one. Without --identity, every stored file counts as different.
 

@@ -1,5 +1,6 @@
 /** The flags of the commands that create a version. */
 import { copiesFlag } from '../../copies.ts'
+import { recipientsFlag } from '../../recipients-flag.ts'
 import {
   type CommandContext,
   ifGiven,
@@ -56,10 +57,7 @@ export const publishFlags = {
   merge: ifGiven(toggle("send only this folder's changes, and keep other people's; stays on until --merge=false")),
   dryRun: toggle('list what would be added, changed and removed, and publish nothing'),
   quiet: toggle('print only the CID of the content, and warnings', 'q'),
-  encryptTo: repeated(
-    'age1…',
-    'encrypt each file to this age public key; can be repeated, and stays on. Sizes and dates stay visible'
-  ),
+  encryptTo: recipientsFlag('can be repeated, and stays on'),
   changeRecipients: toggle('turn encryption on for an existing name, or change its keys; uploads every file again'),
   visibleNames: toggle('with encryption, leave the file names readable; converts a name that hides them'),
   hideNames: toggle('convert an encrypted name so that it hides its file names; uploads every file again'),

@@ -132,6 +132,7 @@ async function report (
     state
   )
   requireComplete(context, folder, grown)
+  if (context.flags.wait) folder.walk.keys.requireNoneLeftOut()
 }
 
 export async function publishLocal (context: PublishContext, name: string, path: string): Promise<void> {

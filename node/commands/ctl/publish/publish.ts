@@ -90,6 +90,7 @@ async function publishPath (context: PublishContext, name: string, given: string
       '--merge, --unexclude, --confirm and --allow-plaintext apply only to a folder on this computer'
     )
   }
+  if (flags.allowKeys !== undefined) throw new UsageError('--allow-keys applies only to files on this computer')
   if (path.startsWith('/ipns/') && flags.maxSize === undefined) {
     throw new UsageError('the size of an /ipns/ path is unknown. Give a limit, as in: --max-size 500MB')
   }
@@ -126,7 +127,7 @@ With --merge, only the changes in this folder are sent, and other people's chang
 
 Every member of the cluster can read a version that is not encrypted. Encryption does not hide the sizes and dates of files, and does not prove who wrote a file. With --encrypt-to, each file and its name are encrypted on this computer, and an unchanged file is not stored again. The folder remembers the public keys, and its files are left out of plaintext uploads. Without a private key, the content is lost. \`keygen\` creates one.
 
-An unshared version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped, as are the temporary files of \`get\`.
+An unshared version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped, as are the temporary files of \`get\`. A file that holds an age private key is skipped, unless you give --allow-keys.
 
 --exclude takes a path as your shell completes it, or a gitignore pattern. The folder remembers it until --unexclude. Check the result with --dry-run.
 

@@ -149,6 +149,7 @@ describe.each(['plain', 'encrypted'])('a folder that is %s', (kind) => {
     await ana.write({ a: 'one', large })
     await ana.publish(...write)
     await other.write({ a: 'edited', 'in/b': 'two' })
+    if (kind === 'encrypted') await other.succeed('name', 'unlock', name, ...read)
     const put = async () => await other.succeed('name', 'put', name, `${other.folder}/.`, ...write)
     await put()
     expect(await ana.publish('--dry-run')).toContain('To be kept in')

@@ -408,7 +408,9 @@ it('syncs an encrypted folder between two keys, which it remembers by their path
   await anna.write({ a: 'secret a', b: 'secret b' })
   expect(await anna.trySync(keys)).toMatchObject(failure('Add --identity'))
   await anna.write({ 'my/key': hers.identity })
-  expect(await anna.trySync([...keys, '-i', join(anna.folder, 'my/key')])).toMatchObject(failure('would be synced too'))
+  expect(await anna.trySync([...keys, '--allow-keys', '-i', join(anna.folder, 'my/key')])).toMatchObject(
+    failure('would be synced too')
+  )
   await anna.write({ my: null })
   await anna.sync(...keys, '-i', hers.file)
   await ben.write({ a: 'secret a' })

@@ -257,3 +257,14 @@ it('refuses a cipher that does not fit the version, and a file name that leaves 
       .rejects.toMatchObject({ errorCode: 'recipients_differ' })
   }
 })
+
+it('neither reveals hidden file names nor keeps their key when the recipients change', async () => {
+  const { names, sent, run } = await setUp('token')
+  const [nameCipher, files] = [await createNameCipher(encryption), [file('biopsy', ''), file('custody', '')]]
+  await run(names.publish(name, files, { encryption, nameCipher }))
+  const change = { encryption: await encryptionTo([otherKey.recipient]), changeRecipients: true }
+  await expect(run(names.publish(name, files, change))).rejects.toMatchObject({ errorCode: 'names_hidden' })
+  await expect(run(names.publish(name, files, { ...change, nameCipher }))).rejects.toThrow('needs a new key')
+  expect(sent.map(({ text }) => text).join()).not.toContain('biopsy')
+  expect((await run(names.publish(name, files, { ...change, replacesNameKey: true }))).version.nameKey).toBeUndefined()
+})

@@ -1,15 +1,16 @@
-/** Marks an encrypted name, and lets the user enter and forget its key. */
+/** Marks an encrypted name or pin, and lets the user enter and forget its key. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { InvalidKeyError } from '../../../../src/content/encryption/cipher.ts'
 import { decodeKeyText, keyProblems, maxKeyFileBytes } from '../../../../src/content/encryption/key-text.ts'
-import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import type { NameState } from '../../../../src/content/versions/names.ts'
+import type { Marked } from '../../encryption/content-keys.ts'
 import { type Keyring, keyringOf, recipientsHashOf } from '../../encryption/keyring.ts'
 import { problemText } from '../../problem.ts'
 import { mayChange } from '../../session/permissions.ts'
+import type { Session } from '../../session/session.ts'
 import { openDialog } from '../../ui/dialog.tsx'
 import { Button, Dialog, Field, Icon, Notice } from '../../ui/index.ts'
-import type { NameProps } from './actions.ts'
 
 interface DialogProps {
   readonly keyring: Keyring
@@ -117,9 +118,9 @@ function RecipientsDialog ({ keyring, hash, onClose }: DialogProps & { readonly 
   )
 }
 
-/** Shows nothing unless the name or the shown version is encrypted. */
+/** Shows nothing unless the name or the shown content is encrypted. A pin that is not a version has no `state`. */
 export function KeyNotice (
-  { session, state, version }: NameProps & { readonly version: NameVersion }
+  { session, state, version }: { readonly session: Session, readonly state?: NameState, readonly version: Marked }
 ): JSX.Element | null {
   const keyring = keyringOf(session)
   const hash = recipientsHashOf(state) ?? version.recipientsHash
@@ -128,7 +129,8 @@ export function KeyNotice (
     return <Notice tone="warning">The name is encrypted, but this version is not. Every member can read it.</Notice>
   }
   const hasKey = keyring.recipients.length > 0
-  const lacksRecipients = hasKey && mayChange(session) && !keyring.canUpload(state)
+  const mayAdd = state !== undefined && mayChange(session)
+  const lacksRecipients = hasKey && mayAdd && !keyring.canUpload(state)
   const askForKey = (): void => void openDialog((end) => <KeyDialog keyring={keyring} onClose={() => end()} />)
   const askForRecipients = (): void =>
     void openDialog((end) => <RecipientsDialog keyring={keyring} hash={hash} onClose={() => end()} />)
@@ -136,8 +138,9 @@ export function KeyNotice (
     <Notice>
       <div class="content-bar key-bar">
         <p>
-          <Icon name="lock" /> <strong>Encrypted.</strong> Every member can see the file names and sizes. {!hasKey
-            ? `Enter the key to open${mayChange(session) ? ' or add' : ''} files.`
+          <Icon name="lock" /> <strong>Encrypted.</strong> Every member can see the{' '}
+          {version.nameKey === undefined ? 'file names and sizes' : 'sizes, but not the file names'}. {!hasKey
+            ? `Enter the key to open${mayAdd ? ' or add' : ''} files.`
             : lacksRecipients
             ? 'The name has recipients other than your key. Enter them to add files.'
             : 'This page has your key in memory.'}

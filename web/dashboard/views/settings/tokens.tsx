@@ -23,7 +23,9 @@ const rights = [
 ] as const
 const lifetimes = [['720h', 'In 30 days'], ['8760h', 'In a year'], ['', 'Never']] as const
 
-function describe ({ owner, scopes, namePrefix: prefix, maxPins, maxBytes, expiresAt: end }: TokenInfo): string {
+function describe (
+  { owner, scopes, namePrefix: prefix, maxPins, maxBytes, requiresEncryption, expiresAt: end }: TokenInfo
+): string {
   return [
     scopes.includes('publish')
       ? `Upload${scopes.includes('share') ? ' and share' : ''} in users/${owner}/`
@@ -31,6 +33,7 @@ function describe ({ owner, scopes, namePrefix: prefix, maxPins, maxBytes, expir
     ...prefix === undefined ? [] : [`names that start with “${prefix}”`],
     ...maxPins === undefined ? [] : [`at most ${maxPins} files`],
     ...maxBytes === undefined ? [] : [`at most ${formatBytes(maxBytes)}`],
+    ...requiresEncryption === true ? ['requires encryption'] : [],
     end === undefined ? 'never expires' : `${end > Date.now() ? 'expires' : 'expired'} ${formatTime(end)}`
   ].join(' · ')
 }

@@ -87,7 +87,6 @@ it('sends no path in a command that fails, or that takes a path for a name', asy
     for (const name of ['docs', 'dcos', '/name/docs@0d']) {
       expect((await run(...command.split(' '), `${name}/${word}/no/${word}`)).code, command).not.toBe(0)
     }
-    if (command === 'status') continue
     expect((await asCustomer(...command.split(' '), `users/ana/docs/${word}/no`)).code, command).not.toBe(0)
   }
   expect(await run('name', 'ls', `docs/${word}`)).toMatchObject(failure('No name starts with', 0))

@@ -13,8 +13,8 @@ import { pinEditor } from '../../../../src/features/editing/pin-editor.ts'
 import { checkLimits } from '../../../../src/features/publishing/publish-rules.ts'
 import { SimBackup } from '../../../chaos/content/workloads/backup.ts'
 import { namesOf } from '../../../chaos/content/workloads/names.ts'
-import { added, folder, sampleRecord, versionPin } from '../../content/versions/versions.ts'
-import { EditingCluster, factors } from '../editing/editing-cluster.ts'
+import { added, folder, sampleRecord, versionPin } from '../../../src/content/versions/versions.ts'
+import { EditingCluster, factors } from '../../../src/features/editing/editing-cluster.ts'
 
 const [minute, hour] = [60_000, 3_600_000]
 const jobDefaults = { keepFor: day, keepDaily: 30, keepMonthly: 0, allowsThinning: true }
