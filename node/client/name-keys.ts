@@ -34,6 +34,9 @@ const keyrings = new WeakMap<JsonClient, Keyring>()
 const keyringOf = ({ client }: KeyContext): Keyring =>
   keyrings.getOrInsertComputed(client, () => ({ ciphers: new Map() }))
 
+/** Stands for the ID of the accepted key, if the user has accepted visible file names. */
+const visible = 'visible'
+
 const secretFile = (id: string): string => `${id}.name-key`
 const acceptedFile = (name: string): string => `${hash('sha256', name).slice(0, 32)}.accepted-key`
 
@@ -83,7 +86,7 @@ export async function saveNameCipher (context: KeyContext, cipher: NameCipher): 
 export const acceptedKeyOf = async (context: KeyContext, name: string): Promise<string | undefined> =>
   await read(context, acceptedFile(name))
 
-/** Saves the key with which this user writes to a name. Without a cipher, the user accepts visible file names. */
+/** Saves the key with which this user writes to a name. Without a cipher, it forgets that key. */
 export async function acceptNameCipher (
   context: KeyContext,
   name: string,
@@ -97,6 +100,10 @@ export async function acceptNameCipher (
   await saveNameCipher(context, cipher)
   await write(context, acceptedFile(name), cipher.key.id)
 }
+
+/** Lets this user write visible file names to a name, even from a folder that has a key for it. */
+export const acceptVisibleNames = async (context: KeyContext, name: string): Promise<void> =>
+  await write(context, acceptedFile(name), visible)
 
 /**
  * Returns the cipher with which to read, or undefined if this user has neither the key nor an identity. Rejects if the
@@ -135,7 +142,7 @@ export async function writingCipher (
 ): Promise<NameCipher | undefined> {
   if (recipientsHash === undefined) return undefined
   const ids = [remembered ?? [], await acceptedKeyOf(context, name) ?? []].flat()
-  if (ids.length > 0 && !ids.includes(nameKey?.id ?? '')) {
+  if (ids.length > 0 && !ids.includes(nameKey?.id ?? visible)) {
     throw new CodedError(
       `${JSON.stringify(name)} now has ${
         nameKey === undefined ? 'visible file names' : 'another key for its file names'

@@ -77,7 +77,7 @@ const withProcesses = [
   'node/apis/nftstorage-client',
   'node/commands/{completion,exit-deadlock,follow,golden,old-node,pinswarm,remedies,streams,usage}',
   'node/commands/ctl/{editing,format/progress,health/health-replication,hosts,keygen,lists,publish/*}',
-  'node/commands/ctl/upload/{add,add-options,encryption}',
+  'node/commands/ctl/{encrypted-names/recovery-script,upload/{add,add-options,encryption}}',
   'node/commands/service/{daemon,join,recovery,tokens}',
   'node/features/jobs/{child,node-upgrade,time-of-day}',
   'node/folder/{lock,no-hard-links,owner}',

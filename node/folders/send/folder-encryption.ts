@@ -104,7 +104,7 @@ export async function resolveEncryption (
       'recipients_differ',
       `${
         JSON.stringify(name)
-      } has a conflict with other keys, because a machine published before it had received the name, or a change of its keys. Nothing was published. Whoever changed the keys must repeat that command, with --change-recipients, which keeps the other machine's files in a pin`
+      } has a conflict with other keys, because two machines have created it, or changed its keys, while they were apart. Nothing was published. On one computer, run "name unlock", and then "publish" with --encrypt-to and --change-recipients. That keeps the other machine's files in a pin, from which you can copy them back`
     )
   }
   const encryption = await (await import('../disk/encryption.ts')).encryptionTo(recipients)

@@ -28,7 +28,7 @@ import { warnOfStoredKeys } from './key-reports.ts'
 import { listSource } from './list-source.ts'
 import { type DiskTree, diskTree } from './local-tree.ts'
 import { checkNewRecipients } from './new-recipients.ts'
-import { type Before, type FolderOptions, needsRead, recordOf, requireRecord } from './settings.ts'
+import { type Before, type FolderOptions, needsRead, recordOf, requireRecord, saveRecord } from './settings.ts'
 import { isSite, requireShareable } from './site-checks.ts'
 import type { OpenSource } from './source.ts'
 import { requireKeysOutside, type SyncKeys, syncKeysOf } from './sync-keys.ts'
@@ -155,17 +155,17 @@ export async function openFolder (
     state,
     isDamaged: stored.isIncomplete === true
   })
-  const encryption = recipients && await withNameCipher(context, recipients, {
-    ...options,
-    ...before,
-    record: stored,
-    origin,
-    merges: merges === true,
-    isSync: sync !== undefined
+  const encryption = recipients && await Promise.try(async () => {
+    checkNewRecipients(recipients, before, { record: stored, origin }, options.changeRecipients)
+    const input = { ...options, ...before, record: stored, origin, merges: merges === true, isSync: sync !== undefined }
+    return await withNameCipher(context, recipients, input)
+  }).catch(async (error: unknown) => {
+    // Otherwise, a retry without --encrypt-to would create the name as plaintext.
+    if (state === undefined && !dryRun) {
+      await saveRecord(context, store, { ...stored, recipients: stored.recipients ?? [] })
+    }
+    throw error
   })
-  if (encryption !== undefined) {
-    checkNewRecipients(encryption, before, { record: stored, origin }, options.changeRecipients)
-  }
   const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
   const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
   const confirmed = new Set(options.confirm)

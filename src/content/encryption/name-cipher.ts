@@ -73,7 +73,7 @@ export async function createNameCipher (encryption: Pick<Encryption, 'encrypt'>)
   const cipher = sealed.length > maxSealedLength ? undefined : nameCipherOf(secret, { id: idOf(secret), sealed })
   if (cipher !== undefined) return cipher
   throw new RangeError(
-    'file names can be hidden for at most 90 recipients, or 5 post-quantum ones. Use fewer, or leave the names visible'
+    'file names can be hidden for at most 90 recipients, or 5 post-quantum ones. Use fewer, or leave the names visible (--visible-names)'
   )
 }
 

@@ -3,6 +3,7 @@ import { cpSync, readdirSync, readFileSync, readlinkSync, rmSync, symlinkSync } 
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, expect, it, vi } from 'vitest'
+import { generateKey } from '../../../src/content/encryption/age.ts'
 import { failure } from '../commands/ctl/publish/publisher.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { Family, type Person } from './family.ts'
@@ -128,6 +129,30 @@ it.for([[], ['--visible-names']])('does not follow a version that someone has pu
   expect([(await family.state()).versions.length, sent().includes(word)]).toEqual([1, false])
   await ann.succeed('name', 'unlock', 'photos', ...ann.key)
   await ann.succeed('name', 'mv', 'photos', 'a', 'b')
+})
+
+it('syncs again once the user has accepted visible file names', async () => {
+  const { family, ann } = await start()
+  const bob = await family.person()
+  await ann.write({ a: 'one' })
+  await ann.sync('--name', 'photos', ...ann.key)
+  await bob.sync('--name', 'photos', ...ann.key)
+  await ann.publish('--visible-names')
+  expect((await bob.trySync()).stderr).toContain('now has visible file names')
+  await bob.succeed('name', 'unlock', 'photos', ...ann.key)
+  await bob.write({ b: 'two' })
+  for (const person of [bob, bob, ann]) await person.sync()
+  expect(ann.files).toEqual({ a: 'one', b: 'two' })
+})
+
+it('stays encrypted if the key for the file names cannot be made', async () => {
+  const { ann } = await start()
+  const keys = await Promise.all(Array.from({ length: 6 }, async () => await generateKey({ postQuantum: true })))
+  await ann.write({ a: 'one' })
+  expect(await ann.tryPublish(...keys.flatMap(({ recipient }) => ['--encrypt-to', recipient])))
+    .toMatchObject(failure('--visible-names'))
+  expect(await ann.tryPublish()).toMatchObject(failure('has no keys'))
+  await ann.publish(...ann.to)
 })
 
 it('makes a new key in a whole publish without the key or a record', async () => {

@@ -1,7 +1,13 @@
 /** `pinswarm name unlock`. */
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import { acceptNameCipher, findNameCipher, requireNameCipher, useIdentities } from '../../../client/name-keys.ts'
+import {
+  acceptNameCipher,
+  acceptVisibleNames,
+  findNameCipher,
+  requireNameCipher,
+  useIdentities
+} from '../../../client/name-keys.ts'
 import { note } from '../../../client/notes.ts'
 import { command, UsageError } from '../command.ts'
 import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
@@ -21,7 +27,8 @@ This computer then writes to the name only with that key. If the name gets anoth
     const state = await requireName(context, context.args[0])
     const { name, current, current: { nameKey, recipientsHash, writer }, versions } = state
     if (recipientsHash === undefined) throw new UsageError(`${JSON.stringify(name)} is not encrypted`)
-    await acceptNameCipher(context, name, nameKey && await requireNameCipher(context, { name, nameKey }))
+    if (nameKey === undefined) await acceptVisibleNames(context, name)
+    else await acceptNameCipher(context, name, await requireNameCipher(context, { name, nameKey }))
     // A rescue must read the conflicts too. Those with other recipients stay closed.
     for (const { nameKey: other } of headsOf(state)) {
       if (other !== undefined) await findNameCipher(context, { name, nameKey: other }).catch(() => {})

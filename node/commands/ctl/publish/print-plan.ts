@@ -68,7 +68,7 @@ export function printRescue (
   note(
     context,
     options.changeRecipients === true
-      ? `These files are not encrypted to the new keys. To erase them, run "${program} rm" and "${program} pin erase" with the name of their pin.`
+      ? `These files are not encrypted to the new keys. Copy the ones that you need into the folder. To erase them afterwards, run "${program} rm" and "${program} pin erase" with the name of their pin.`
       : "To leave other people's files in the name, publish with --merge."
   )
 }

@@ -155,6 +155,12 @@ export async function publishLocal (context: PublishContext, name: string, path:
       onStored: (plan) => {
         const { options, state, isReadable, encryption } = seen.folder ?? {}
         printMerge(context, seen.applied = plan, false)
+        if (state !== undefined && encryption?.isChange === true && options?.changeRecipients !== true) {
+          note(
+            context,
+            'This computer lacks the key for the file names, so it made a new one. Other writers need "name unlock".'
+          )
+        }
         if (options?.changeRecipients === true && (state !== undefined || isReadable === false)) {
           warnOfOldVersions(context, name, state, encryption)
         }
