@@ -135,8 +135,8 @@ it('says that rescued files do not get the new keys', async () => {
   expect(output).not.toContain('--merge')
 })
 
-it("merges with public keys only, and rescues other people's ciphertext once", async () => {
-  const { family, owner, recipient, read } = await published()
+it("merges visible file names with public keys only, and rescues other people's ciphertext once", async () => {
+  const { family, owner, recipient, read } = await published('--visible-names')
   const relative = await family.person(1)
   await relative.write({ a: 'other', theirs: 'six' })
   expect(await relative.publish('--merge', '--encrypt-to', recipient)).toContain('Both sides changed a')
@@ -147,7 +147,7 @@ it("merges with public keys only, and rescues other people's ciphertext once", a
   expect(await owner.publish()).toContain('is unchanged')
   const [pin, ...others] = await family.otherPins()
   expect(others).toEqual([])
-  expect(await family.files(pin)).toMatchObject({ theirs })
+  expect(await family.files(pin, 0, '--ciphertext')).toMatchObject({ theirs })
 })
 
 it('stores a single file once', async () => {

@@ -121,6 +121,10 @@ export class Model {
   /** Publishes, and follows the advice of a refusal. It may also back the folder up. */
   async publish (person: Person, ...flags: string[]): Promise<void> {
     let result = await this.#tryPublish(person, flags)
+    if (result.stderr.includes('To use them on this computer, run')) {
+      await person.succeed('name', 'unlock', 'photos', ...this.#settings.keys)
+      result = await this.#tryPublish(person, flags)
+    }
     if (/--confirm (?:older|record)|get --update/.test(result.stderr)) {
       await this.update(person)
       result = await this.#tryPublish(person, flags)

@@ -89,7 +89,9 @@ it('rescues the files of a machine that was offline while the keys were changed'
   await bob.write({ d: 'offline' })
   await bob.publish()
   await family.reconnect()
-  for (const each of [ann, bob]) expect(await each.tryPublish()).toMatchObject(failure('must repeat that command'))
+  for (const each of [ann, bob]) {
+    expect(await each.tryPublish()).toMatchObject(failure('has a conflict with other keys'))
+  }
   expect((await ann.run('name', 'log', 'photos')).stderr).toContain('cannot be merged')
   expect(await ann.publish(...all, '--change-recipients')).toContain('1 file that this folder never had')
   expect(await family.files('photos', 0, ...guest.key)).toEqual(ann.files)
@@ -102,6 +104,7 @@ it('does not store the files of a copied folder a second time', async () => {
   const { family, ann, guest, both } = await sharedFolder()
   await cp(ann.folder, guest.folder, { recursive: true, filter: (path) => !path.endsWith('.pinswarm') })
   await guest.write({ d: 'four' })
+  await guest.succeed('name', 'unlock', 'photos', ...ann.key)
   for (const flags of [['--merge', ...both], []]) {
     expect(await guest.tryPublish(...flags)).toMatchObject(failure('already has 3 files with the same paths'))
   }

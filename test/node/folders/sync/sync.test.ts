@@ -420,7 +420,8 @@ it('syncs an encrypted folder between two keys, which it remembers by their path
   await ben.write({ a: null })
   await syncAll(ben, anna)
   expect([anna.files, ben.files]).toEqual([{ b: 'secret b' }, { b: 'secret b' }])
-  expect((await family.files('photos', 0, '--ciphertext'))['b']).not.toContain('secret')
+  expect(Object.values(await family.files('photos', 0, '--ciphertext')))
+    .toEqual([expect.not.stringContaining('secret')])
 
   const more = [...keys.slice(2), '--encrypt-to', (await newKey()).recipient]
   await anna.publish(...more, '--change-recipients')
