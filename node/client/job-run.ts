@@ -1,6 +1,8 @@
 /** Tells a command that it runs as a job, and lets it report to its server. */
 import type { Environment } from '../../src/config/config.ts'
+import type { NameCipher } from '../../src/content/encryption/hidden-names.ts'
 import type { PublishOptions } from '../../src/content/versions/names.ts'
+import { hideText } from '../features/jobs/hidden-text.ts'
 import { intervalVariable, type JobMessage, runVariable } from '../features/jobs/job.ts'
 
 export interface JobRun {
@@ -9,6 +11,10 @@ export interface JobRun {
   /** The job's interval in ms. */
   readonly interval: number
   readonly report: (message: JobMessage) => void
+  /** Makes all later output, and the paths in reports, reach the server only in encrypted form. */
+  readonly hideWith: (cipher: NameCipher) => void
+  /** Returns a text that may name files in the form that the server may have. */
+  readonly hidden: (text: string) => string
 }
 
 const progressInterval = 1000
@@ -17,14 +23,21 @@ const progressInterval = 1000
 export function jobRunOf (environment: Environment): JobRun | undefined {
   if (environment[runVariable] === undefined) return undefined
   let reportedAt = -Infinity
+  let cipher: NameCipher | undefined
+  const hidden = (text: string): string => cipher === undefined ? text : hideText(cipher, text)
   return {
+    hidden,
+    hideWith: (given) => void (cipher = given),
     isFirst: environment[runVariable] === 'first',
     interval: Number(environment[intervalVariable]),
     report: (message) => {
       if (message === 'progress' && performance.now() - reportedAt < progressInterval) return
       reportedAt = performance.now()
       // Sending fails if the server has ended, which also aborts the command.
-      process.send?.(message, () => {})
+      process.send?.(
+        typeof message === 'object' && 'leftOut' in message ? { leftOut: message.leftOut.map(hidden) } : message,
+        () => {}
+      )
     }
   }
 }

@@ -8,9 +8,11 @@ import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JsonClient } from '../../src/api/client/json-client.ts'
 import { CodedError } from '../../src/base/error-codes.ts'
+import type { Environment } from '../../src/config/config.ts'
 import type { Decryption, Encryption } from '../../src/content/encryption/cipher.ts'
 import { type NameCipher, type NameKey, namesHidden } from '../../src/content/encryption/hidden-names.ts'
 import type { NameVersion } from '../../src/content/versions/names.ts'
+import { revealText } from '../features/jobs/hidden-text.ts'
 import { writeAtomic } from '../system/files.ts'
 import { quoted } from '../system/shell.ts'
 import { UsageError } from '../system/usage-error.ts'
@@ -40,7 +42,7 @@ const visible = 'visible'
 const secretFile = (id: string): string => `${id}.name-key`
 const acceptedFile = (name: string): string => `${hash('sha256', name).slice(0, 32)}.accepted-key`
 
-async function read ({ environment }: KeyContext, file: string): Promise<string | undefined> {
+async function read ({ environment }: Pick<KeyContext, 'environment'>, file: string): Promise<string | undefined> {
   const folder = stateFolder(environment)
   return folder && await readFile(join(folder, file), 'utf8').catch(() => undefined)
 }
@@ -53,6 +55,13 @@ async function write (context: KeyContext, file: string, text: string): Promise<
 }
 
 const ciphers = async () => await import('../../src/content/encryption/name-cipher.ts')
+
+/** Returns a text from a run of a job, as far as this user has the keys for it. */
+export const revealJobText = async (environment: Environment, text: string): Promise<string> =>
+  await revealText(
+    text,
+    async (id) => (await ciphers()).nameCipherOf(await read({ environment }, secretFile(id)) ?? '', { id, sealed: '' })
+  )
 
 export const unlockCommand = ({ program }: KeyContext, name: string): string =>
   `${program} name unlock ${quoted(name)} --identity KEYFILE`

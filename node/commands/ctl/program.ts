@@ -134,10 +134,15 @@ function encodingOf (flags: Globals): Encoding {
 
 async function runCommand (
   { command, flags: own, globals, givenGlobals, words, run }: Invocation<CtlContext>,
-  streams: ProgramStreams,
+  given: ProgramStreams,
   caller: Caller
 ): Promise<number> {
-  const flags = globals as Globals
+  const [flags, job] = [globals as Globals, jobRunOf(given.environment)]
+  const streams: ProgramStreams = job === undefined ? given : {
+    ...given,
+    err: (text) => given.err(job.hidden(text)),
+    write: async (bytes) => await given.write(Buffer.from(job.hidden(Buffer.from(bytes).toString())))
+  }
   let encoding: Encoding = 'text'
   const controller = new AbortController()
   const stopListening = streams.onSignal(() => {
@@ -169,7 +174,7 @@ async function runCommand (
       sameMachine: await sameMachineOf(caller.name, flags, givenGlobals.has('host'), folder),
       environment: streams.environment,
       isCommand: true,
-      job: jobRunOf(streams.environment),
+      job,
       local,
       givenGlobals,
       configFolder: givenGlobals.has('host') ? undefined : globals['config'] as string | undefined ?? ''

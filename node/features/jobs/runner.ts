@@ -3,6 +3,7 @@ import { copyFile } from 'node:fs/promises'
 import { errorText, type Logger } from '../../../src/base/component.ts'
 import type { JobStatus, LocalJobs } from '../../../src/features/jobs/types.ts'
 import { attempt, type Outcome } from './attempt.ts'
+import { maskedJob, maskText } from './hidden-text.ts'
 import { idsOf, type JobFiles, type RunRequest, unknownState } from './job-files.ts'
 import type { Launch } from './job.ts'
 import { leftOutAfter } from './left-out.ts'
@@ -54,7 +55,7 @@ export class JobRunner implements LocalJobs {
   }
 
   list (): readonly JobStatus[] {
-    return this.#schedule.list()
+    return this.#schedule.list().map(maskedJob)
   }
 
   /** Reads the jobs, and deletes what an earlier process has left. Nobody may be watching an old request any more. */
@@ -114,7 +115,7 @@ export class JobRunner implements LocalJobs {
 
   async #load (): Promise<void> {
     this.#loadedAt = this.#schedule.uptime
-    const zones = (): string => this.list().map(({ timeZone }) => timeZone).join('')
+    const zones = (): string => this.#schedule.list().map(({ timeZone }) => timeZone).join('')
     const before = zones()
     this.#schedule.update(
       await this.#files.jobs().catch((error: unknown) => {
@@ -133,7 +134,7 @@ export class JobRunner implements LocalJobs {
     if (run === undefined || run.controller.signal.aborted) return
     if (run.request !== undefined && !this.#requests.has(run.request)) {
       run.controller.abort(new Error('the run was cancelled'))
-    } else if (run.firstArgs === undefined && !this.list().some(({ id }) => id === run.job.id)) {
+    } else if (run.firstArgs === undefined && !this.#schedule.list().some(({ id }) => id === run.job.id)) {
       run.controller.abort(new Error('the job was removed'))
     } else if (this.#schedule.uptime - run.progressAt >= stallTimeout) {
       run.hasStalled = true
@@ -186,7 +187,7 @@ export class JobRunner implements LocalJobs {
         ...firstArgs === undefined ? [files.pathOf(job.id, 'log')] : []
       ],
       onProgress: () => run.progressAt = this.#schedule.uptime,
-      onNotice: (text) => this.#components.notify?.(text)
+      onNotice: (text) => this.#components.notify?.(maskText(text, '(hidden)'))
     })
     // Neither a failed first run nor an interruption is a failure of the saved job.
     const counts = result.error === undefined || (firstArgs === undefined && (!signal.aborted || run.hasStalled))
@@ -208,7 +209,7 @@ export class JobRunner implements LocalJobs {
     }
     if (firstArgs !== undefined && result.error === undefined) {
       await this.#try('saving the state of a job', async () => {
-        const [now, replaced] = [this.#components.clock.now(), this.list().find(({ id }) => id === job.id)]
+        const [now, replaced] = [this.#components.clock.now(), this.#schedule.list().find(({ id }) => id === job.id)]
         const success = { lastSuccess: now, uptimeSinceSuccess: 0, isRunning: false }
         const leftOut = leftOutAfter(replaced?.leftOut, result.leftOut, now)
         await files.write(job.id, 'state', { ...job, ...success, leftOut })
@@ -222,7 +223,7 @@ export class JobRunner implements LocalJobs {
   async #save (id?: string): Promise<void> {
     if (id === undefined) this.#savedAt = this.#schedule.uptime
     await (this.#saved = this.#saved.then(async () => {
-      for (const status of this.list().filter((each) => (id ?? each.id) === each.id)) {
+      for (const status of this.#schedule.list().filter((each) => (id ?? each.id) === each.id)) {
         await this.#try('saving the state of a job', async () => await this.#files.write(status.id, 'state', status))
       }
     }))

@@ -60,7 +60,7 @@ function checkRecipients (
   // Someone else has changed the remembered keys, and --change-recipients would undo that.
   const problem = encryptTo.length > 0
     ? 'those of --encrypt-to, so nothing was published. Give all of its public keys with --encrypt-to. To replace them, which uploads every file again, add --change-recipients'
-    : 'those that this folder remembers, so nothing was published. Ask whoever changed them for the new public keys. Run "get --update" first, and then publish once with all of them in --encrypt-to'
+    : 'those that this folder remembers, so nothing was published. Ask whoever changed them for the new public keys. Then sync once with all of them in --encrypt-to, or run "get --update" and publish with them'
   throw refusal(
     'recipients_differ',
     current.recipientsHash === undefined

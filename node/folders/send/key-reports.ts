@@ -53,7 +53,7 @@ export async function alertOfLeftOutKeys (
   if (!isUnattended(context.job) || unreported.length === 0) return
   context.job?.report({
     notice: `The job for ${name} now leaves out these files, because they hold an age private key: ${
-      shortList(unreported)
+      context.job.hidden(shortList(unreported))
     }. To store them, run its command once by hand with --allow-keys`
   })
   const exposure = await exposureOf(
@@ -62,5 +62,7 @@ export async function alertOfLeftOutKeys (
     isReadable ? state?.current : undefined,
     record.merges === true
   )
-  if (exposure !== undefined) context.job?.report({ notice: `A private key may have leaked: ${exposure}` })
+  if (exposure !== undefined) {
+    context.job?.report({ notice: `A private key may have leaked: ${context.job.hidden(exposure)}` })
+  }
 }

@@ -7,7 +7,7 @@ import type { Decision, DetailedPlan, PlanOptions } from '../../../src/features/
 import type { ClientContext } from '../../client/context.ts'
 import { isUnattended, jobOptions } from '../../client/job-run.ts'
 import { localAuthor } from '../../client/merge-heads.ts'
-import { useIdentities } from '../../client/name-keys.ts'
+import { saveNameCipher, useIdentities } from '../../client/name-keys.ts'
 import { note } from '../../client/notes.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
@@ -166,6 +166,10 @@ export async function openFolder (
     }
     throw error
   })
+  if (job !== undefined && encryption?.nameCipher !== undefined) {
+    await saveNameCipher(context, encryption.nameCipher)
+    job.hideWith(encryption.nameCipher)
+  }
   const scope = encryption === undefined ? await plaintextScope(context, store, path, options) : undefined
   const { exclusions, unexcluded, problems, given: ownExclusions } = await exclusionsOf(context, stored, given, options)
   const confirmed = new Set(options.confirm)

@@ -4,6 +4,7 @@ import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { expect, onTestFinished, vi } from 'vitest'
+import { revealJobText } from '../../../node/client/name-keys.ts'
 import { runClient } from '../../../node/commands/client.ts'
 import type { JobMessage } from '../../../node/features/jobs/job.ts'
 import { sha256, withChecksum, withoutChecksum } from '../../../node/folders/record/places.ts'
@@ -135,7 +136,8 @@ export class Person {
   async #asJob (run: () => Promise<RunResult>): Promise<RunResult> {
     this.#family.listenToJobs()
     Object.assign(this.env, { PINSWARM_JOB: 'repeat', PINSWARM_JOB_INTERVAL: '86400000' })
-    return await run().finally(() => Object.assign(this.env, { PINSWARM_JOB: undefined }))
+    const { code, stdout, stderr } = await run().finally(() => Object.assign(this.env, { PINSWARM_JOB: undefined }))
+    return { code, stdout: await revealJobText(this.env, stdout), stderr: await revealJobText(this.env, stderr) }
   }
 
   /** Leaves the folder with what pinswarm 0.6.0 has kept of it. */

@@ -3,6 +3,7 @@ import fs, { appendFileSync, renameSync, rmSync, utimesSync, writeFileSync } fro
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { revealJobText } from '../../../node/client/name-keys.ts'
 import { Family, numbered } from './family.ts'
 import { LiveDisk, systemError } from './live-disk.ts'
 
@@ -67,7 +68,7 @@ describe.for([
     expect(result).toMatchObject(leftOut('6 entries were left out'))
     expect(result.stderr).toContain('private (permission denied)')
     expect(result.stdout + result.stderr).toMatch(/Uploaded 2 files .*0 added, 2 changed, 1 removed/s)
-    expect(messages.filter((each) => each !== 'progress'))
+    expect(JSON.parse(await revealJobText(person.env, JSON.stringify(messages.filter((each) => each !== 'progress')))))
       .toEqual([{ leftOut: ['busy', 'locked', 'new', 'private', 'rotten', 'small/busy'] }, 'stored'])
     disk.reset()
     const { log = '', ...others } = await stored()

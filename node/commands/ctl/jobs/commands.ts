@@ -10,7 +10,7 @@ import { command, type CommandContext, UsageError } from '../command.ts'
 import { formatDate, table, wrapped } from '../format/table.ts'
 import { prettyJson } from '../output.ts'
 import { commandOf } from './flags.ts'
-import { jobServerOf, showRun } from './server.ts'
+import { jobServerOf, revealed, showRun } from './server.ts'
 import { timingText } from './timing.ts'
 
 /** All commands use only the configuration folder. */
@@ -64,6 +64,15 @@ function rowOf (job: StoredJob, now: number): readonly string[] {
   return [job.target, job.id, job.kind, timingText(job), formatDate(job.lastSuccess), when]
 }
 
+async function revealedJob (context: CommandContext<{}>, stored: StoredJob): Promise<StoredJob> {
+  const [{ lastError, leftOut }, reveal] = [stored, async (text: string) => await revealed(context, stored.job, text)]
+  return {
+    ...stored,
+    lastError: lastError && await reveal(lastError),
+    leftOut: leftOut && await Promise.all(leftOut.map(async (file) => ({ ...file, path: await reveal(file.path) })))
+  }
+}
+
 export const ls = command({
   description:
     `Lists the jobs of this machine, with their last success, their next run, their last error, and the files that they have left out. A job is a \`publish\` or a \`backup\` that was run with --every or --at. To change it, repeat that command.`,
@@ -72,7 +81,8 @@ export const ls = command({
   run: async (context) => {
     const { out, err } = context
     const { folder, program } = await jobServerOf(context, 'jobs')
-    const jobs = (await listJobs(folder.path)).toSorted((a, b) => a.target.localeCompare(b.target))
+    const jobs = (await Promise.all((await listJobs(folder.path)).map(async (job) => await revealedJob(context, job))))
+      .toSorted((a, b) => a.target.localeCompare(b.target))
     const now = Date.now()
     if (jobs.length > 0 && !await isFolderLocked(folder.path)) err('warning: the server is stopped, so no job runs\n')
     if (out.encoding === 'json') return await out.text(prettyJson(jobs.map((job) => jsonOf(job, now))))
@@ -116,11 +126,15 @@ export const log = command({
   ...ofOneJob,
   examples: [['jobs log photos', 'see why the publish of photos has failed']],
   run: async (context) => {
-    const { server, found: { id } } = await findJob(context)
+    const { server, found: { id, job } } = await findJob(context)
     const lines = await lastOutput(server.folder.path, id)
     if (lines === undefined) throw new UsageError(`no output is saved. Run: ${server.program} jobs run ${id}`)
     if (lines.length === 0) context.err('The last run has printed nothing. It is still running, or was interrupted.\n')
-    await context.out.value(lines.map((line) => ({ ...line })), (all) => all.map(({ text }) => `${text}\n`).join(''))
+    const shown = await Array.fromAsync(lines, async ({ stream, text }) => ({
+      stream,
+      text: await revealed(context, job, text)
+    }))
+    await context.out.value(shown, (all) => all.map(({ text }) => `${text}\n`).join(''))
   }
 })
 

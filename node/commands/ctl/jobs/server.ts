@@ -1,7 +1,9 @@
 /** Finds the server whose jobs a command manages, and lets it make a run. */
 import { stat } from 'node:fs/promises'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { revealJobText } from '../../../client/name-keys.ts'
 import { type OutputLine, requestRun, type RunRequest, type RunResult } from '../../../features/jobs/job-folder.ts'
+import type { Job } from '../../../features/jobs/job.ts'
 import { defaultFolder, type Folder, folderAt } from '../../../folder/folder.ts'
 import { fileError } from '../../../folders/disk/files.ts'
 import { codeOf } from '../../../system/files.ts'
@@ -36,13 +38,21 @@ export async function jobServerOf ({ configFolder, environment }: CtlContext, wh
   return { folder, isOwn: user === uid, program }
 }
 
+/** Decrypts a text from a run, with the keys of the user for whom the job runs. */
+export const revealed = async ({ environment }: CtlContext, job: Job | undefined, text: string): Promise<string> =>
+  await revealJobText(
+    job !== undefined && Object.keys(job.environment).length > 0 ? job.environment : environment,
+    text
+  )
+
 /** Prints the output of a run as it arrives. The result has an exit code other than 0 if the run has failed. */
 export async function showRun (context: CtlContext, { folder }: JobServer, request: RunRequest): Promise<RunResult> {
   const { out, err, signal } = context
   let printing = Promise.resolve()
   // The output can be lost, for example on a full disk.
   const seen = { hasErrors: false }
-  async function print ({ stream, text }: OutputLine): Promise<void> {
+  async function print ({ stream, text: sent }: OutputLine): Promise<void> {
+    const text = await revealed(context, request.job, sent)
     // Only a first run prints in the encoding of this command.
     if (stream === 'out' && (out.encoding === 'text' || request.firstArgs !== undefined)) {
       return await out.text(`${text}\n`)
@@ -63,8 +73,9 @@ export async function showRun (context: CtlContext, { folder }: JobServer, reque
   } finally {
     await printing
   }
-  const { exitCode, error } = result
-  if (error === undefined) return { exitCode }
+  const { exitCode } = result
+  if (result.error === undefined) return { exitCode }
+  const error = await revealed(context, request.job, result.error)
   if (!seen.hasErrors) err(`error: ${printable(error)}\n`)
   return { exitCode: exitCode || 1, error }
 }

@@ -150,6 +150,7 @@ export async function laptopAndHome () {
   return {
     laptop,
     home: homeServer,
+    folder,
     start,
     pinswarm: async (...args: string[]) =>
       await driven(
