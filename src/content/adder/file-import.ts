@@ -11,6 +11,7 @@ import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { InvalidValueError } from '../../base/errors.ts'
 import type { Block } from '../../model/blocks/connector.ts'
+import { looksHidden } from '../encryption/hidden-names.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { encodeFile } from './pb-node.ts'
@@ -122,7 +123,8 @@ export async function importWithAttributes (
 
 /** Stores a symbolic link. */
 export async function importLink (target: string, { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>): Promise<Linked> {
-  if (target.length > maxTarget) {
+  // Encryption makes a target up to twice as long.
+  if (target.length > (looksHidden(target) ? 2 : 1) * maxTarget) {
     throw new InvalidValueError('path', `the symbolic link target exceeds ${maxTarget} characters`, {
       errorCode: 'invalid_request'
     })

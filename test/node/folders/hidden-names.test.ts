@@ -39,9 +39,12 @@ it('sends no file name in a sync, a conflict, path edits, a rescue, a change of 
   const unusual = { [word.padEnd(255, 'x')]: 'long', [`${word} 健康/مرض/Ελλάς 🩺\n.pdf`]: 'scripts' }
   await ann.write({ ...unusual, [`${word}/${word}.pdf`]: 'one', [`${word}.txt`]: 'one' })
   symlinkSync(`${word}/${word}.pdf`, join(ann.folder, `${word}.link`))
+  symlinkSync(word.padEnd(4095, '/x'), join(ann.folder, 'longest'))
   await ann.sync('--name', 'photos', ...ann.key, ...both)
   await bob.sync('--name', 'photos', ...bob.key, ...both)
   expect([bob.files, readlinkSync(join(bob.folder, `${word}.link`))]).toEqual([ann.files, `${word}/${word}.pdf`])
+
+  expect(readlinkSync(join(bob.folder, 'longest'))).toHaveLength(4095)
 
   await family.disconnect(1)
   for (const [at, person] of [ann, bob].entries()) {
@@ -152,7 +155,7 @@ it('stays encrypted if the key for the file names cannot be made', async () => {
   expect(await ann.tryPublish(...keys.flatMap(({ recipient }) => ['--encrypt-to', recipient])))
     .toMatchObject(failure('--visible-names'))
   expect(await ann.tryPublish()).toMatchObject(failure('has no keys'))
-  await ann.publish(...ann.to)
+  await ann.publish(...keys.slice(1).flatMap(({ recipient }) => ['--encrypt-to', recipient]))
 })
 
 it('makes a new key in a whole publish without the key or a record', async () => {

@@ -16,7 +16,7 @@ test('reports the limit for an oversized link target, file name, block or pin', 
   const client = new ClusterClient({ transport: localTransport(createApi((await runningCluster(1)).at(0).peer)) })
   const content = new Uint8Array(1)
   await expect(collect(client.add([{ kind: 'symlink', path: 'a', target: 'x'.repeat(4097) }]))).rejects.toThrow(
-    '4096 bytes'
+    '4096 characters'
   )
   await expect(collect(client.add([{ kind: 'file', path: 'x'.repeat(17_000), content }]))).rejects.toThrow(
     '16384 bytes'
