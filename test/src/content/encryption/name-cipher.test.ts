@@ -1,5 +1,5 @@
 /** Tests the cipher for file names. */
-import { createHash } from 'node:crypto'
+import { shake256 } from '@noble/hashes/sha3.js'
 import { expect, it } from 'vitest'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { decryptionWith, encryptionTo, generateKey } from '../../../../src/content/encryption/age.ts'
@@ -13,8 +13,8 @@ async function ciphers () {
   return { writer, reader: await openNameCipher(writer.key, decryption), encryption, decryption }
 }
 
-const seededBytes = (seed: number, outputLength: number): Uint8Array =>
-  createHash('shake256', { outputLength }).update(`${seed}`).digest()
+const seededBytes = (seed: number, dkLen: number): Uint8Array =>
+  shake256(new TextEncoder().encode(`${seed}`), { dkLen })
 
 it('restores any name, hides its length within 32 bytes, and notices every change', async () => {
   const { writer, reader } = await ciphers()
