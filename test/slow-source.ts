@@ -54,7 +54,7 @@ export async function startSlowSource (
     if (bytes !== undefined && readBlock(bytes).delta.priority <= height - newest) await released
     return bytes
   }
-  // `Replication.Heads` waits for this.
+  // `Replication.Heads` waits for this, so a relayed announcement usually brings the newest block first.
   log.settled = async (cid) => await sleep(1500).then(async () => await settled(cid))
   transport.pubsub.publish = async (topic, data) => {
     if (topic === consensus.topic) await sleep(1500)

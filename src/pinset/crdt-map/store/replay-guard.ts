@@ -8,7 +8,7 @@ import { nextPriority } from '../../crdt/heads.ts'
 import { multihashKey } from '../../crdt/names.ts'
 import type { ChangeHolder } from '../../records/records.ts'
 import type { MergeBatch } from './merge-batch.ts'
-import { Replay } from './replay.ts'
+import { Replay, topOf } from './replay.ts'
 import type { BatchGuard, BlockMerger, Origin } from './stored-map.ts'
 
 interface Components<T> {
@@ -79,7 +79,10 @@ export class ReplayGuard<T> implements BatchGuard<T> {
     const { replay } = this
     const operations: StoreOperation[] = batch.operations
     if (origin === 'oldest-first') replay.expectOldestFirst(map.wanted.keys(), this.#height)
-    const timing = origin === 'local' ? 'current' : replay.timingOf(blocks, batch.missing.size > 0, holder.isHolding)
+    const leavesMissing = batch.missing.size > 0
+    // A relayed announcement can bring the first block of a new peer before any peer has reported its heads.
+    if (leavesMissing && map.heads.size === 0) replay.expect([], batch.missing.keys(), topOf(blocks))
+    const timing = origin === 'local' ? 'current' : replay.timingOf(blocks, leavesMissing, holder.isHolding)
     if (replay.isOldestFirst) operations.push({ type: 'put', key, value: new Uint8Array(0) })
     // A second stream can bring blocks above the goal, and these are history too.
     const isPast = origin === 'oldest-first' && timing === 'concurrent'

@@ -13,6 +13,10 @@ import type { Timing } from '../../records/records.ts'
 /** The time in ms without progress after which a replay counts as stalled. */
 const stallTime = 10_000
 
+/** Returns the highest priority of the blocks. */
+export const topOf = (blocks: readonly Pick<DeltaBlock, 'delta'>[]): number =>
+  blocks.reduce((most, { delta }) => Math.max(most, delta.priority), 0)
+
 export interface ReplayComponents {
   readonly clock: Clock
   /** Returns true while a bulk sync runs. It has timeouts of its own. */
@@ -101,8 +105,7 @@ export class Replay {
 
   /** Records merged blocks, and the blocks that they have shown to be missing. */
   merged (blocks: readonly Pick<DeltaBlock, 'id' | 'delta'>[], missing: ReadonlyMap<string, CID>): void {
-    const top = blocks.reduce((most, { delta }) => Math.max(most, delta.priority), 0)
-    if (this.#state === 'idle') return missing.size === 0 ? undefined : this.expect([], missing.keys(), top)
+    if (this.#state === 'idle') return missing.size === 0 ? undefined : this.expect([], missing.keys(), topOf(blocks))
     let hasProgressed = false
     for (const { id, delta } of blocks) {
       const [wasHead, wasMissing] = [this.#heads.delete(id), this.#missing.delete(id)]

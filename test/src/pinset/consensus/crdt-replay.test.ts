@@ -69,6 +69,19 @@ it('shows the last state until the replay ends, also after a restart, and then r
   expect(peer.hookCalls.filter((call) => call.startsWith('unpinned'))).toEqual([`unpinned ${testCid(2)}`])
 })
 
+it('holds back the first block of a new peer, also if no peer has reported its heads', async () => {
+  const { peer, withheld, until, network, put } = await catchUp()
+  await put(4, 'newest')
+  await peer.consensus.stop()
+  await peer.consensus.clean()
+  await peer.consensus.start()
+  withheld.add(6)
+  network.heal()
+  await network.connectAll()
+  await until(() => expect(peer.consensus.stats().merged).toBe(1))
+  expect([state(peer), await namesOf(peer), peer.hookCalls]).toEqual(['running', [], []])
+})
+
 it('applies local and newer changes during a replay, which they do not prolong', async () => {
   const { peer, withheld, put, until, connect } = await catchUp()
   withheld.add(3)
