@@ -114,8 +114,10 @@ export class KuboRepair {
       const damaged: Dag[] = []
       let hasCorrupt = false
       for (const dag of dags) {
-        // A DAG with missing blocks may still be arriving, unless it is pinned or known to be damaged.
-        const isArriving = pins.isOnlyDoubted(dag.cid) && !await isPinned({ ...pinWith(dag.cid), ...dag }, options)
+        // A DAG with missing blocks may still be arriving, unless it is pinned or known to be damaged. A kubo that does
+        // not respond is no evidence of damage, and the pin does not count until it has been hashed.
+        const isArriving = pins.isOnlyDoubted(dag.cid)
+          && !await isPinned({ ...pinWith(dag.cid), ...dag }, options).catch(() => false)
         const isChecked = pins.has(dag.cid) && !isArriving
         const damage = await (isChecked ? pins.check(dag, options) : pins.knownDamage(dag, options))
         if (damage === undefined || (damage.corrupt === 0 && (isArriving || !pins.has(dag.cid)))) continue

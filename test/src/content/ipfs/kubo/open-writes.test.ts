@@ -132,6 +132,12 @@ it('hashes the nodes that new pins share only once, and does not take an arrivin
   expect(await server.pin(other)).toBe(false)
   await server.connector.repairCopies([other.pin], {})
   expect(server.connector.damagedPins()).toBe(0)
+
+  server.kubo.isRunning = false
+  const repairing = server.connector.repairCopies([other.pin], {})
+  await server.clock.advance(60_000)
+  await expect(repairing).resolves.toContainEqual(other.pin.cid)
+  expect(server.connector.damagedPins()).toBe(0)
 })
 
 const remedies: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
