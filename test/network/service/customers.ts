@@ -94,29 +94,31 @@ export async function browserCustomer ({ page }: App, owner: string, { ip, token
     const [encryption, decryption] = [await app.encryptionTo([recipient]), await app.decryptionWith([identity])]
     const entriesOf = (files: Files) =>
       Object.entries(files).map(([path, text]) => ({ kind: 'file', path, content: new Blob([text]) } as const))
-    return { client: new app.ClusterClient({ url, credentials }), name, identity, encryption, decryption, entriesOf }
+    const sealed = { encryption, nameCipher: await app.createNameCipher(encryption) }
+    return { client: new app.ClusterClient({ url, credentials }), name, identity, sealed, decryption, entriesOf }
   }, { url: `http://${ip}:9094`, token, name: nameOf(owner) })
   return {
     owner,
     identity: await session.evaluate(({ identity }) => identity),
     publish: async (files) => {
-      await session.evaluate(async ({ client, name, encryption, entriesOf }, given) => {
-        const { version } = await client.names.publish(name, entriesOf(given), { encryption })
+      await session.evaluate(async ({ client, name, sealed, entriesOf }, given) => {
+        const { version } = await client.names.publish(name, entriesOf(given), sealed)
         await client.account.waitUntilSafe(version)
       }, files)
     },
     change: async (files) => {
-      await session.evaluate(async ({ client, name, encryption, entriesOf }, given) => {
+      await session.evaluate(async ({ client, name, sealed, entriesOf }, given) => {
         const edit = { kind: 'edit', entries: entriesOf(given) } as const
-        await client.account.waitUntilSafe((await client.names.update(name, () => edit, { encryption })).version)
+        await client.account.waitUntilSafe((await client.names.update(name, () => edit, sealed)).version)
       }, files)
     },
     read: async (paths) =>
       await session.evaluate(async ({ client: { names }, name, decryption }, wanted) => {
         const state = await names.get(name)
-        if (state === undefined) throw new Error(`${name} does not exist`)
+        if (state?.current.nameKey === undefined) throw new Error(`${name} does not exist, or shows its file names`)
+        const nameCipher = await app.openNameCipher(state.current.nameKey, decryption)
         const read = async (path: string) =>
-          [path, await (await names.read(state.current, { path, decryption })).text()] as const
+          [path, await (await names.read(state.current, { path, decryption, nameCipher })).text()] as const
         return Object.fromEntries(await Promise.all(wanted.map(read)))
       }, paths),
     usedBytes: async () => await session.evaluate(async ({ client }) => (await client.account.get()).bytes)
