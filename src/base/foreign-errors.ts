@@ -59,9 +59,13 @@ export const lacksRestore = (text: string): boolean => /\brestore: unknown field
 export const lacksCorrections = (text: string): boolean =>
   /the file name must not be empty$|^the file is not in the binary age format/.test(text)
 
-/** Returns true for the message with which a server up to 0.6.0 refuses an encrypted upload through the REST API. */
+/**
+ * Returns true for the messages with which the REST API of a server up to 0.6.0 refuses an encrypted upload, and that of
+ * 0.7.0 an upload with hidden file names.
+ */
 export const lacksEncryption = (text: string): boolean =>
-  /^upload: must be one of folder, file, edit(?:, move)?$/.test(text)
+  /^upload: must be one of folder, file, edit(?:, move)?$|^recipients-hash: must be a SHA-256 hash in lowercase hex\. change/
+    .test(text)
 
 /** Returns true for the messages of Node.js that say that nothing listens on a port or a Unix socket. */
 export const lacksListener = (text: string): boolean => /connect (?:ECONNREFUSED|ENOENT)/.test(text)

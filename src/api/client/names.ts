@@ -144,13 +144,12 @@ export function nameCalls (client: JsonClient): NameCalls {
         ? given
         : await checkedSource(client, parseName(name), given, { ...options, signal })
       const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
-      const prefix = options.nameKey === undefined ? isEncrypted ? encryptedPrefix : undefined : hiddenPrefix
       const input = {
         ...options,
         request: options.request ?? newRequestId(),
         path: source.kind === 'path' ? source.path : undefined,
         // The check may have reached another server, as behind a load balancer.
-        upload: prefix === undefined ? kind : prefix + (kind ?? 'folder'),
+        upload: isEncrypted ? encryptedPrefix + (kind ?? 'folder') : kind,
         name: parseName(name),
         'keep-for': options.keepFor,
         'keep-daily': options.keepDaily,
@@ -166,7 +165,7 @@ export function nameCalls (client: JsonClient): NameCalls {
         merges: options.merges?.toString(),
         'stores-mode': options.storesMode?.toString(),
         'stores-mtime': options.storesMtime?.toString(),
-        'recipients-hash': options.recipientsHash,
+        'recipients-hash': options.recipientsHash && (options.nameKey ? hiddenPrefix : '') + options.recipientsHash,
         'change-recipients': options.changeRecipients,
         'name-key': options.nameKey,
         'replaces-name-key': options.replacesNameKey,
@@ -178,7 +177,7 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
-        if (prefix !== undefined && lacksEncryption(errorText(error))) throw encryptionUnsupported(error, options)
+        if (isEncrypted && lacksEncryption(errorText(error))) throw encryptionUnsupported(error, options)
         if (lacksMoves(errorText(error)) || lacksRestore(errorText(error))) {
           const [release, verb] = source.kind === 'edit' && source.restore?.length
             ? ['0.7.0', 'restore']

@@ -26,12 +26,15 @@ const factor = optional(whole('-1 or a whole number', /^(?:-1|\d{1,9})$/))
 const uploadKinds = ['folder', 'file', 'edit', 'move'] as const
 /** Servers up to 0.6.0 refuse a kind with this prefix. They would ignore `recipients-hash`, and store no mark. */
 export const encryptedPrefix = 'encrypted-'
-/** The same for servers up to 0.7.0 and `name-key`. */
-export const hiddenPrefix = 'hidden-'
 const uploadKind = codec<typeof uploadKinds[number]>(
-  (value, at) => choice(uploadKinds).decode(asText(value, at).replace(/^(?:encrypted|hidden)-/, ''), at),
+  (value, at, isStrict) => choice(uploadKinds).decode(asText(value, at).replace(encryptedPrefix, ''), at, isStrict),
   (kind) => kind
-).about({ type: 'string', enum: uploadKinds.flatMap((kind) => [kind, encryptedPrefix + kind, hiddenPrefix + kind]) })
+).about({ type: 'string', enum: uploadKinds.flatMap((kind) => [kind, encryptedPrefix + kind]) })
+
+/** Servers of 0.7.0 refuse a hash with this prefix. They would ignore `name-key`, so that the file names were lost. */
+export const hiddenPrefix = 'hidden-'
+const recipientsHash = codec<string>((value, at) => asText(value, at).replace(hiddenPrefix, ''), (hash) => hash)
+  .about({ type: 'string' })
 
 const nameKey = codec<NameKey>(
   (value, at) => {
@@ -42,7 +45,9 @@ const nameKey = codec<NameKey>(
 ).about({ type: 'string' })
 
 const encryption = {
-  'recipients-hash': optional(text).about('declares that the files are encrypted to the keys with this hash'),
+  'recipients-hash': optional(recipientsHash).about(
+    'declares that the files are encrypted to the keys with this hash. With `name-key`, add the prefix `hidden-`, which makes a server of 0.7.0 refuse a publish instead of dropping that key'
+  ),
   'change-recipients': flag.about('turn on encryption for an existing name, or change its recipients'),
   'name-key': optional(nameKey).about(
     'declares that the paths and link targets are encrypted with this key, as `ID.SEALED`'
@@ -81,7 +86,7 @@ export const namesApi = define({
   namePublish: route('POST', '/names/:name', ['pin'], {
     query: {
       upload: optional(uploadKind).about(
-        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request, and `hidden-` those up to 0.7.0'
+        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request'
       ),
       path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
       'max-size': optional(whole()).about('the most bytes to read from `path`. Required for `/ipns/`'),

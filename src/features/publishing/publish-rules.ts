@@ -28,7 +28,7 @@ export function validateOptions (options: PublishOptions): void {
   const { keep = 1, hidden = [], request = 'none', recipientsHash, changeRecipients } = options
   const keepFor = options.keepFor ?? options.defaultKeepFor ?? 0
   if (recipientsHash === undefined ? changeRecipients === true : !isRecipientsHash(recipientsHash)) {
-    throw invalidRequest('recipients-hash', 'must be a SHA-256 hash in lowercase hex. change-recipients requires it')
+    throw invalidRequest('recipients-hash', 'must be a SHA-256 hash in lowercase hex, also with change-recipients')
   }
   if (options.nameKey !== undefined && !isNameKey(options.nameKey)) {
     throw invalidRequest('name-key', 'must be 32 hex digits, a period, and the sealed key in base64url')

@@ -128,5 +128,10 @@ describe.runIf(has('history'))(`a server of 0.7.0${needs('history')}`, () => {
     // The daemon keeps running the old release.
     old.install(programFolder)
     await expect(old.pinswarm(`publish ${source} --name new ${to}`)).rejects.toThrow('use --visible-names')
+    await expect(old.pinswarm(`publish ${source} --name visible --hide-names`)).rejects.toThrow('use --visible-names')
+    await expect(old.pinswarm(`name put other ${file} --hide-names ${to}`)).rejects.toThrow('use --visible-names')
+    expect((await toArray(old.client.names.list())).map(({ name }) => name)).toEqual(['visible'])
+    await expect(old.pinswarm('name restore visible/a.txt')).rejects.toThrow('cannot restore')
+    expect(await old.pinswarm(`cat -i ${key} visible/a.txt`)).toBe('two')
   })
 })

@@ -48,6 +48,7 @@ test('sharing stored content needs the scope read on every route', async () => {
   ]) expect([response.status, await response.text()]).toEqual([403, expect.stringContaining('needs the scope read')])
   expect(await collect(peer.pins())).toEqual([])
   expect((await send('POST', '/names/site?share=true&upload=file', upload())).status).toBe(200)
+  expect((await send('POST', '/names/site?share=true&upload=unknown', upload())).status).toBe(400)
   expect((await collect(peer.pins())).map(isShared)).toEqual([true])
 })
 

@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { createLocalApi } from '../../../../src/api/api.ts'
 import { ApiError, ClusterClient, localTransport, type Transport } from '../../../../src/api/client.ts'
 import { nameClient } from '../../../../src/api/client/name-client/name-client.ts'
+import { nameCalls } from '../../../../src/api/client/names.ts'
 import { nameRoutesFor } from '../../../../src/api/routes/names.ts'
 import { codeOfText } from '../../../../src/base/foreign-errors.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
@@ -16,6 +17,7 @@ import { collect, testPeer } from '../../../contract/values.ts'
 import type { Member, MemberOptions } from '../../cluster/test-cluster.ts'
 import { added } from '../../content/versions/versions.ts'
 import { EditingCluster, factors } from '../editing/editing-cluster.ts'
+import { hiding } from './encrypted-cluster.ts'
 
 const withoutNames = { components: { pinEditor: undefined } }
 const namesOf = ({ peer }: Member): Names => peer.names as Names
@@ -97,6 +99,17 @@ it('asks for an upgrade if the server refuses a move as 0.5.0 does', async () =>
   transport.mockResolvedValueOnce({ status: 400, header: () => null, body })
   await expect(run(names.publish('n', edit))).rejects.toThrow('cannot move paths. Upgrade it')
   expect(JSON.stringify(transport.mock.lastCall)).toContain('upload=move')
+})
+
+it('declares hidden file names with a hash that 0.7.0 refuses, and then asks for an upgrade', async () => {
+  const { transport, run } = await setUp()
+  const message = 'recipients-hash: must be a SHA-256 hash in lowercase hex. change-recipients requires it'
+  const body = each([new TextEncoder().encode(JSON.stringify({ code: 400, message }))])
+  transport.mockImplementationOnce(transport.getMockImplementation() ?? expect.unreachable())
+  transport.mockResolvedValueOnce({ status: 400, header: () => null, body })
+  const calls = nameCalls(new ClusterClient({ url: 'http://peer.invalid', transport }).json)
+  await expect(run(calls.publish('n', { kind: 'folder', entries: [] }, hiding))).rejects.toThrow('cannot hide')
+  expect(JSON.stringify(transport.mock.lastCall)).toContain(`recipients-hash=hidden-${hiding.recipientsHash}`)
 })
 
 it('publishes nothing if the upload ends early', async () => {
