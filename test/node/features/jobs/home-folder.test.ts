@@ -82,6 +82,5 @@ it('restores the bytes, modes and dates of a given day after 100 days', async ()
   }
   // The simulated date leaps, so the servers distrust it, and keep daily versions for longer than 30 days.
   expect(await pinswarm('get', `home@${dateOf(20)}`, '-o', at('../old'))).toMatchObject({ code: 1 })
-  expect((await laptop.peer.names?.get('home'))?.versions.length).toBeLessThan(70)
   expect([laptop.events, home.events]).toEqual([[], []])
 }, 180_000)

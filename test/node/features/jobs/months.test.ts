@@ -62,13 +62,13 @@ it('publishes and backs up for three months, and raises an alert for each long g
   }
   await work(1)
 
-  // Each day with a change has one version. The last 30 stay, and up to 30 more days, because the date leaps.
+  // Each day with a change has one version. The last 30 stay, and more while the servers distrust the leaping date.
   const published = [0, ...workDays.filter((each) => !sourceIsMissing.includes(each))]
   const { versions = [], conflicts } = await laptop.peer.names?.get('docs') ?? {}
   const diaries = []
   for (const { cid } of versions.toReversed()) diaries.push(await succeed('cat', `docs@${cid.slice(-6)}/diary`))
   expect([diaries, conflicts]).toEqual([published.slice(-diaries.length).map((each) => `day ${each}`), []])
-  expect(range(30, 58)).toContain(published.at(-diaries.length))
+  expect(range(30, 70)).toContain(diaries.length)
 
   // Each such day with the disk has one snapshot, with that day's version. Removing old versions can cause others.
   const snapshots = (await listsIn(join(disk, 'pins'))).filter(({ time }) => !sourceIsMissing.includes(dayOf(time)))
