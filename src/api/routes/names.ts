@@ -1,12 +1,12 @@
 /** Routes that list, publish, download and remove names, which are stable addresses for content that changes. */
 import { CID } from 'multiformats/cid'
+import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 import { within } from '../../base/async/signals.ts'
 import { nameOfBytes } from '../../base/encoding/file-names.ts'
 import { parseJson } from '../../base/encoding/go/json.ts'
 import { struct } from '../../base/encoding/json-codec.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
-import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
 import { editFields, maxListBytes } from '../../content/versions/edit-json.ts'
 import { headsOf } from '../../content/versions/history.ts'

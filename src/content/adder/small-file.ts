@@ -1,31 +1,9 @@
 /** Fast path for single-chunk files. Most files are this small, and need no chunker, layout or importer. */
 import * as dagPb from '@ipld/dag-pb'
 import * as raw from 'multiformats/codecs/raw'
-import { concat } from '../../base/encoding/bytes.ts'
 import type { Linked } from './directory.ts'
 import type { FileImport } from './file-import.ts'
 import { encodeFile } from './pb-node.ts'
-
-/**
- * Reads `source` into one buffer if it has at most `limit` bytes. Otherwise returns a new stream with the same content.
- */
-export async function bufferUpTo (
-  limit: number,
-  source: AsyncIterable<Uint8Array>
-): Promise<Uint8Array | AsyncIterable<Uint8Array>> {
-  const rest = source[Symbol.asyncIterator]()
-  const parts: Uint8Array[] = []
-  for (let length = 0; length <= limit;) {
-    const next = await rest.next()
-    if (next.done === true) return concat(parts)
-    parts.push(next.value)
-    length += next.value.length
-  }
-  return (async function* () {
-    yield* parts
-    yield* { [Symbol.asyncIterator]: () => rest }
-  })()
-}
 
 /** Returns the block for a file. Its bytes are a copy, so the caller's buffer can change after they have been hashed. */
 export const smallBlock = (

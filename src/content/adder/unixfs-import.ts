@@ -5,6 +5,7 @@
 import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
+import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry, AddOptions } from './adder.ts'
 import { encodeAttributes, storesAttributes } from './attributes.ts'
@@ -17,7 +18,7 @@ import { importFile, importLink, importWithAttributes, storeLeaf } from './file-
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
 import { withProfile } from './profiles.ts'
-import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
+import { importSmall, smallBlock } from './small-file.ts'
 import { DirectoryTree, segmentsOf } from './tree.ts'
 
 /**

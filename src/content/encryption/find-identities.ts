@@ -1,5 +1,5 @@
 /** Finds age private keys in the files of an upload. */
-import { bufferUpTo } from '../adder/small-file.ts'
+import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 
 /** The size in bytes of the largest file that is searched. A classic key file has 184, and a post-quantum one 2,100. */
 const maxSearchedBytes = 32_768

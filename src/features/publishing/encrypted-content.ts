@@ -1,10 +1,10 @@
 /** Checks one publish against the rules for encrypted names: its recipients, and the age header of each new file. */
 import type { CID } from 'multiformats/cid'
+import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
-import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { ageHeader } from '../../content/encryption/cipher.ts'
 import { looksHidden, type NameKey, namesHidden } from '../../content/encryption/hidden-names.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'

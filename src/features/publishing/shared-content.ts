@@ -4,12 +4,12 @@
  * must not hold an age private key. Stored files are not searched for one, because that would read all of them.
  */
 import type { CID } from 'multiformats/cid'
+import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 import { type AbortOptions, errorText } from '../../base/component.ts'
 import { portableWord } from '../../base/encoding/shell-words.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
-import { bufferUpTo } from '../../content/adder/small-file.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
 import { withoutIdentity } from '../../content/encryption/find-identities.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
