@@ -29,7 +29,7 @@ const stateOf = (folder: string): Record<string, unknown> =>
   )
 
 it('restores the bytes, modes and dates of a given day after 100 days', async () => {
-  const { laptop, home, start, pinswarm, work, sleep } = await laptopAndHome()
+  const { laptop, home, start, pinswarm, work, sleep, settle } = await laptopAndHome()
   const [source, disk, states] = [join(await temporaryFolder(), 'home'), new LiveDisk(), new Map<number, unknown>()]
   const at = (path: string): string => join(source, path)
   function write (today: number, path: string, mode = 0o644): void {
@@ -80,7 +80,8 @@ it('restores the bytes, modes and dates of a given day after 100 days', async ()
     expect(git(copy, 'status', '--porcelain')).toBe('')
     git(copy, 'fsck', '--strict')
   }
-  // The simulated date leaps, so the servers distrust it, and keep daily versions for longer than 30 days.
-  expect(await pinswarm('get', `home@${dateOf(20)}`, '-o', at('../old'))).toMatchObject({ code: 1 })
+  await settle()
+  expect((await laptop.peer.names?.get('home'))?.versions).toHaveLength(30)
+  expect(await pinswarm('get', `home@${dateOf(70)}`, '-o', at('../old'))).toMatchObject({ code: 1 })
   expect([laptop.events, home.events]).toEqual([[], []])
 }, 180_000)

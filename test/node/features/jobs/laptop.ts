@@ -171,6 +171,8 @@ export async function laptopAndHome () {
       cluster.network.partition([laptop.id], [homeServer.id])
       for (let slept = 0; slept < hours; slept += 4) await pass(Math.min(4, hours - slept) * hour)
     },
+    /** Lets the peers run without a leap of the date, for long enough to remove all old versions. */
+    settle: async (): Promise<void> => await cluster.clock.advance(hour / 4),
     /** Restarts the laptop's jobs with nothing but their files. */
     restart: async (): Promise<void> => {
       await runner.close()

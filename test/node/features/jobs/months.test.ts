@@ -29,7 +29,7 @@ const summaryOf = (events: readonly AlertEvent[]): string[] =>
   events.map((event) => `day ${event.day}: ${event.alert} ${event.status}`)
 
 it('publishes and backs up for three months, and raises an alert for each long gap', async () => {
-  const { laptop, home, start, pinswarm, work, sleep, restart } = await laptopAndHome()
+  const { laptop, home, start, pinswarm, work, sleep, settle, restart } = await laptopAndHome()
   const [source, disk] = [join(await temporaryFolder(), 'docs'), join(await temporaryFolder(), 'disk')]
   const [mountSource, mountDisk] = [mountable(source), mountable(disk)]
   const dayOf = (time: string): number => Math.floor((Date.parse(time) - start) / day)
@@ -61,14 +61,14 @@ it('publishes and backs up for three months, and raises an alert for each long g
     await sleep(16)
   }
   await work(1)
+  await settle()
 
-  // Each day with a change has one version. The last 30 stay, and more while the servers distrust the leaping date.
+  // Each day with a change has one version, and the last 30 stay.
   const published = [0, ...workDays.filter((each) => !sourceIsMissing.includes(each))]
   const { versions = [], conflicts } = await laptop.peer.names?.get('docs') ?? {}
   const diaries = []
   for (const { cid } of versions.toReversed()) diaries.push(await succeed('cat', `docs@${cid.slice(-6)}/diary`))
-  expect([diaries, conflicts]).toEqual([published.slice(-diaries.length).map((each) => `day ${each}`), []])
-  expect(range(30, 70)).toContain(diaries.length)
+  expect([diaries, conflicts]).toEqual([published.slice(-30).map((each) => `day ${each}`), []])
 
   // Each such day with the disk has one snapshot, with that day's version. Removing old versions can cause others.
   const snapshots = (await listsIn(join(disk, 'pins'))).filter(({ time }) => !sourceIsMissing.includes(dayOf(time)))
