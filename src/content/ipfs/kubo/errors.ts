@@ -42,3 +42,7 @@ export class IpfsTimeoutError extends Error {
     super(`IPFS request (${path}) timed out: no response within ${timeout / 1000} s`)
   }
 }
+
+/** Returns true if a request has failed because kubo did not respond. */
+export const isUnresponsive = (error: unknown): error is IpfsUnreachableError | IpfsTimeoutError =>
+  error instanceof IpfsUnreachableError || error instanceof IpfsTimeoutError

@@ -41,7 +41,7 @@ import { KuboDamage } from './damage/kubo-damage.ts'
 import type { RepairOptions } from './damage/repair.ts'
 import type { FreeAt } from './disk.ts'
 import { kuboDiskFree, kuboSyncsBlocks } from './disk.ts'
-import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from './errors.ts'
+import { IpfsError, isUnresponsive } from './errors.ts'
 import { KuboGcGuard } from './gc-guard.ts'
 import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
 import { KuboHttp, unixProtocol } from './http.ts'
@@ -448,7 +448,7 @@ export class KuboConnector implements IpfsConnector {
       hasUnknownRoot = false
     } catch (error) {
       // The source of the blocks has its own timeouts.
-      if (error instanceof IpfsUnreachableError || error instanceof IpfsTimeoutError) this.#damage.noteFailure(error)
+      if (isUnresponsive(error)) this.#damage.noteFailure(error)
       throw error
     } finally {
       end(hasUnknownRoot)

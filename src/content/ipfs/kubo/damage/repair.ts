@@ -6,6 +6,7 @@ import type { Block } from '../../../../model/blocks/connector.ts'
 import { BlockNotFoundError } from '../../../../model/blocks/errors.ts'
 import { type Pin, pinWith } from '../../../../model/pin/pin.ts'
 import { type BlockResult, isCorrupt } from '../../dag/check-dag.ts'
+import { isUnresponsive } from '../errors.ts'
 import { type Dag, type DamagedPins, errorOf } from './damaged-pins.ts'
 import { type ReplacementOptions, Replacements, type ReplacementsComponents } from './replacements.ts'
 
@@ -117,7 +118,10 @@ export class KuboRepair {
         // A DAG with missing blocks may still be arriving, unless it is pinned or known to be damaged. A kubo that does
         // not respond is no evidence of damage, and the pin does not count until it has been hashed.
         const isArriving = pins.isOnlyDoubted(dag.cid)
-          && !await isPinned({ ...pinWith(dag.cid), ...dag }, options).catch(() => false)
+          && !await isPinned({ ...pinWith(dag.cid), ...dag }, options).catch((error: unknown) => {
+            if (isUnresponsive(error)) return false
+            throw error
+          })
         const isChecked = pins.has(dag.cid) && !isArriving
         const damage = await (isChecked ? pins.check(dag, options) : pins.knownDamage(dag, options))
         if (damage === undefined || (damage.corrupt === 0 && (isArriving || !pins.has(dag.cid)))) continue
