@@ -59,13 +59,12 @@ export const lacksRestore = (text: string): boolean => /\brestore: unknown field
 export const lacksCorrections = (text: string): boolean =>
   /the file name must not be empty$|^the file is not in the binary age format/.test(text)
 
-/**
- * Returns true for the messages with which the REST API of a server up to 0.6.0 refuses an encrypted upload, and that of
- * 0.7.0 an upload with hidden file names.
- */
+/** Returns true for the message with which the REST API of a server up to 0.6.0 refuses an encrypted upload. */
 export const lacksEncryption = (text: string): boolean =>
-  /^upload: must be one of folder, file, edit(?:, move)?$|^recipients-hash: must be a SHA-256 hash in lowercase hex\. change/
-    .test(text)
+  /^upload: must be one of folder, file, edit(?:, move)?$/.test(text)
+
+/** Returns true for the message with which a server of 0.7.0 refuses hidden file names, given a valid hash. */
+export const lacksHiddenNames = (text: string): boolean => text.startsWith('recipients-hash: must be a SHA-256 hash')
 
 /** Returns true for the messages of Node.js that say that nothing listens on a port or a Unix socket. */
 export const lacksListener = (text: string): boolean => /connect (?:ECONNREFUSED|ENOENT)/.test(text)

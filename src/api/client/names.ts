@@ -4,7 +4,7 @@ import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
-import { lacksEncryption, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
+import { lacksEncryption, lacksHiddenNames, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
 import { type NameCipher, withPlainNames } from '../../content/encryption/hidden-names.ts'
 import { keepEverything, settingsOf } from '../../content/versions/history.ts'
 import type {
@@ -16,7 +16,7 @@ import type {
   PublishResult
 } from '../../content/versions/names.ts'
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
-import { parseName, usersPrefix } from '../../content/versions/syntax.ts'
+import { isRecipientsHash, parseName, usersPrefix } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import { encryptedPrefix, hiddenPrefix, namesApi } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
@@ -177,8 +177,12 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
-        if (isEncrypted && lacksEncryption(errorText(error))) throw encryptionUnsupported(error, options)
-        if (lacksMoves(errorText(error)) || lacksRestore(errorText(error))) {
+        const text = errorText(error)
+        const hidesNames = options.nameKey !== undefined && isRecipientsHash(options.recipientsHash)
+        if ((isEncrypted && lacksEncryption(text)) || (hidesNames && lacksHiddenNames(text))) {
+          throw encryptionUnsupported(error, options)
+        }
+        if (lacksMoves(text) || lacksRestore(text)) {
           const [release, verb] = source.kind === 'edit' && source.restore?.length
             ? ['0.7.0', 'restore']
             : ['0.5.0', 'move']
