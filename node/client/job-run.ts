@@ -13,7 +13,7 @@ export interface JobRun {
   readonly report: (message: JobMessage) => void
   /** Makes all later output, and the paths in reports, reach the server only in encrypted form. */
   readonly hideWith: (cipher: NameCipher) => void
-  /** Returns a text that may name files in the form that the server may have. */
+  /** Encrypts a text that may contain file names, if `hideWith` was called. */
   readonly hidden: (text: string) => string
 }
 

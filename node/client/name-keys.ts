@@ -47,7 +47,7 @@ async function read ({ environment }: Pick<KeyContext, 'environment'>, file: str
   return folder && await readFile(join(folder, file), 'utf8').catch(() => undefined)
 }
 
-/** Without a writable state folder, the user gives the identity again. */
+/** Ignores failures, because the user can give the identity again. */
 async function write (context: KeyContext, file: string, text: string): Promise<void> {
   const folder = stateFolder(context.environment)
   if (folder === undefined || await read(context, file) === text) return
@@ -56,7 +56,7 @@ async function write (context: KeyContext, file: string, text: string): Promise<
 
 const ciphers = async () => await import('../../src/content/encryption/name-cipher.ts')
 
-/** Returns a text from a run of a job, as far as this user has the keys for it. */
+/** Decrypts the parts of a job's output for which this user has the keys. */
 export const revealJobText = async (environment: Environment, text: string): Promise<string> =>
   await revealText(
     text,
@@ -71,7 +71,7 @@ export function useIdentities (context: KeyContext, decryption: Decryption | und
   if (decryption !== undefined) keyringOf(context).decryption = decryption
 }
 
-/** Makes a key known for reading, for as long as the client exists. */
+/** Lets this client read with a key, without saving it. */
 export function useNameCipher (context: KeyContext, cipher: NameCipher): void {
   keyringOf(context).ciphers.set(cipher.key.id, cipher)
 }
@@ -85,7 +85,7 @@ export async function newNameCipher (context: KeyContext, encryption: Encryption
   return cipher
 }
 
-/** Keeps a key for reading. */
+/** Saves a key for reading. */
 export async function saveNameCipher (context: KeyContext, cipher: NameCipher): Promise<void> {
   useNameCipher(context, cipher)
   await write(context, secretFile(cipher.key.id), cipher.secret)

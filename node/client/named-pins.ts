@@ -51,7 +51,7 @@ export const versionPin = (version: NameVersion, state?: Pick<NameState, 'versio
   name: version.name,
   time: version.time ?? version.number,
   version,
-  mark: markIn({ ...version }),
+  mark: markIn(version),
   hasSecretPaths: hasNameKey(version) || state?.versions.some(hasNameKey)
 })
 
@@ -155,5 +155,8 @@ export interface Target {
   /** Reads `path` and the paths below it. Set only if the token cannot read content by CID. */
   readonly reader?: Pick<JsonClient, 'content'> | undefined
 }
+
+/** Returns the pin whose content a target is part of, if it is known. */
+export const enclosingPin = ({ pin, around }: Pick<Target, 'pin' | 'around'>): NamedPin | undefined => pin ?? around
 
 export const isEncrypted = (pin: NamedPin | undefined): boolean => pin?.mark !== undefined

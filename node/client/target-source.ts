@@ -2,7 +2,8 @@
  * Reads the content of a pin with plain file names, also if they are stored encrypted. A path into such content is never
  * sent, and never encrypted: each folder on the way is listed, and only its stored segments are requested.
  */
-import { type ContentOptions, type DirectoryEntry, entryName } from '../../src/api/client/content.ts'
+import type { ContentOptions } from '../../src/api/client/content.ts'
+import { plainEntries, plainNode } from '../../src/api/client/name-client/plain-names.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import { type NameCipher, namesHidden, withPlainNames } from '../../src/content/encryption/hidden-names.ts'
@@ -12,7 +13,7 @@ import { UsageError } from '../system/usage-error.ts'
 import { type ContentSource, sourceOf, whileReading } from './content-source.ts'
 import type { ClientContext } from './context.ts'
 import { acceptedKeyOf, findNameCipher } from './name-keys.ts'
-import type { NamedPin, Target } from './named-pins.ts'
+import { enclosingPin, type NamedPin, type Target } from './named-pins.ts'
 
 export interface TargetSource extends ContentSource {
   /** Returns a content path with its segments as they are stored. */
@@ -42,27 +43,6 @@ export async function nameCipherOfPin (
   throw namesHidden(name, `Give the key once, as in: ${context.program} ls ${argument}${from} --identity KEYFILE`)
 }
 
-/** Yields the entries with plain names. An invalid name is reported last, so that it does not hide the other entries. */
-async function* plainEntries (
-  entries: AsyncIterable<DirectoryEntry>,
-  cipher: NameCipher | undefined
-): AsyncGenerator<DirectoryEntry & { readonly stored: string }> {
-  const errors: unknown[] = []
-  const plainName = (stored: string): string | undefined => {
-    try {
-      return entryName(cipher?.decrypt(stored) ?? stored)
-    } catch (error) {
-      errors[0] ??= error
-      return undefined
-    }
-  }
-  for await (const entry of entries) {
-    const name = plainName(entry.name)
-    if (name !== undefined) yield { ...entry, name, stored: entry.name }
-  }
-  if (errors.length > 0) throw errors[0]
-}
-
 /**
  * Splits a CID or a content path into the top of the pin's content or one of its folders, and the segments below it.
  * Returns undefined for the root of a version and for its record, whose names are not encrypted.
@@ -79,7 +59,7 @@ export function splitInside (
 
 /** Returns a source for the paths and CIDs in the content of a target. It takes and yields plain file names. */
 export function targetSource (context: ClientContext, target: Omit<Target, 'path'>): TargetSource {
-  const [source, pin] = [sourceOf(context, target.reader), target.pin ?? target.around]
+  const [source, pin] = [sourceOf(context, target.reader), enclosingPin(target)]
   if (pin === undefined) return { ...source, storedPath: async (path) => await Promise.resolve(path) }
 
   const rethrow = async (error: unknown): Promise<never> => {
@@ -93,9 +73,11 @@ export function targetSource (context: ClientContext, target: Omit<Target, 'path
       try {
         const cipher = await nameCipherOfPin(context, pin)
         const node = await source.node(folder, { signal, timeout })
-        for await (const entry of node.kind === 'directory' ? plainEntries(node.entries, cipher) : []) {
-          stored.getOrInsert(entry.name, entry.stored)
-        }
+        if (node.kind !== 'directory') return { stored }
+        const decrypt = cipher?.decrypt ?? ((name: string) => name)
+        for await (
+          const _ of plainEntries(node.entries, decrypt, (name, segment) => stored.getOrInsert(name, segment))
+        );
         return { stored }
       } catch (error) {
         if (error instanceof Error) return { stored, error }
@@ -135,16 +117,8 @@ export function targetSource (context: ClientContext, target: Omit<Target, 'path
     car: async (path, options) => await source.car(await storedPath(path, options), options).catch(rethrow),
     node: async (path, options) => {
       const node = await source.node(await storedPath(path, options), options).catch(rethrow)
-      if (node.kind === 'file' || splitInside(pin, path) === undefined) return node
-      const cipher = await nameCipherOfPin(context, pin).catch(async (error: unknown) => {
-        // Cancel the response, to release its connection.
-        for await (const _ of node.kind === 'directory' ? node.entries : []) break
-        throw error
-      })
-      if (cipher === undefined) return node
-      return node.kind === 'symlink'
-        ? { ...node, target: cipher.decrypt(node.target) }
-        : { ...node, entries: plainEntries(node.entries, cipher) }
+      if (splitInside(pin, path) === undefined) return node
+      return await plainNode(node, async () => await nameCipherOfPin(context, pin))
     }
   }
 }

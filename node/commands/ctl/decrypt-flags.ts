@@ -2,7 +2,7 @@
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { ageHeader, type Decryption } from '../../../src/content/encryption/cipher.ts'
 import { useIdentities } from '../../client/name-keys.ts'
-import { isEncrypted, type Target } from '../../client/named-pins.ts'
+import { enclosingPin, isEncrypted, type Target } from '../../client/named-pins.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from './command.ts'
 
 export const decryptFlags = {
@@ -40,7 +40,7 @@ export function requireDecryptFlags (
   target: Target,
   remedy = 'To decrypt it, add --identity KEYFILE. To get the encrypted files instead, add --ciphertext'
 ): void {
-  const pin = target.pin ?? target.around
+  const pin = enclosingPin(target)
   if (pin === undefined) return
   const name = JSON.stringify(pin.name || pin.cid)
   if (isEncrypted(pin) && identity.length === 0 && !ciphertext) throw new UsageError(`${name} is encrypted. ${remedy}`)

@@ -162,7 +162,7 @@ export class LocalWalk {
     let hasListedKeys = false
     const admitsKey = (file: Found, isListing: boolean): boolean => {
       if (this.keys.admit(file)) return true
-      // A plan counts on this file, which has got its key since. It is treated like one that cannot be read.
+      // The key was written to this file after the plan was made, so treat the file as unreadable.
       if (hasListedKeys && !isListing) throw fileError('read', file.path, new Error('it holds an age private key'))
       this.keys.leftOut.set(file.path, file)
       keyFiles.add(file.relative)

@@ -110,6 +110,11 @@ export async function nodeOf (response: ClientResponse): Promise<RemoteNode> {
   return { kind: 'file', size, content: wholeContent(response, size), ...metadata }
 }
 
+/** Cancels the transfer of a node's content, which would otherwise keep its connection open. */
+export async function cancelNode (node: RemoteNode): Promise<void> {
+  if (node.kind !== 'symlink') { for await (const _ of node.kind === 'file' ? node.content : node.entries) break }
+}
+
 /** Yields the bytes of a downloaded file. Throws if `target` is not a file. */
 export async function* fileOf (response: ClientResponse, target: string): AsyncGenerator<Uint8Array> {
   const node = await nodeOf(response)

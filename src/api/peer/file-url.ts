@@ -2,6 +2,7 @@
 import { onAbort } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import type { ClusterClient } from '../client.ts'
+import { cancelNode } from '../client/content.ts'
 import { blobOf, dataUrlOf, headOf, maxBlobSize } from '../client/media/blobs.ts'
 import { mediaOf, svgType } from '../client/media/media-type.ts'
 
@@ -23,10 +24,7 @@ export async function fileUrl (
   stream?: (file: StoredFile) => Promise<string | undefined>
 ): Promise<string> {
   const node = await client.get(cid, { signal })
-  if (node.kind === 'directory') {
-    // Start reading the listing and stop at once, which closes the response.
-    for await (const _ of node.entries) break
-  }
+  if (node.kind === 'directory') await cancelNode(node)
   if (node.kind !== 'file') throw new TypeError(`${cid} is a ${node.kind}. Pass the CID of a file, or CID/path`)
   const size = Number(node.size)
   const type = mediaOf(await headOf(node.content))?.type ?? 'application/octet-stream'

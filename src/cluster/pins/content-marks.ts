@@ -15,7 +15,7 @@ export function markFinder (pinset: PinsetReader, versions: VersionIndex): PeerC
   async function ofContent (content: CID): Promise<EncryptionMark | undefined> {
     for await (const pin of versions.withContent(pinset, content)) {
       const version = versionOf(pin)
-      const mark = version && version.size > maxEmptySize ? markIn({ ...version }) : undefined
+      const mark = version && version.size > maxEmptySize ? markIn(version) : undefined
       if (mark !== undefined) return mark
     }
     return undefined
@@ -24,7 +24,7 @@ export function markFinder (pinset: PinsetReader, versions: VersionIndex): PeerC
     const { root, segments } = parsePath(path)
     const pin = await pinset.get(root, abort)
     const version = pin && versionOf(pin)
-    if (version !== undefined) return segments[0] === 'record.json' ? undefined : markIn({ ...version })
+    if (version !== undefined) return segments[0] === 'record.json' ? undefined : markIn(version)
     return markInMetadata(pin?.metadata ?? null) ?? await ofContent(root)
   }
   return async (cid, path, abort) =>

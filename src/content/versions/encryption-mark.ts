@@ -1,4 +1,4 @@
-/** Says how content is encrypted. A version has these fields in its record, and any other pin in its metadata. */
+/** The encryption mark, which describes how content is encrypted. A version has these fields in its record, and any other pin in its metadata. */
 import { isNameKey, type NameKey } from '../encryption/hidden-names.ts'
 import { isRecipientsHash } from './syntax.ts'
 
@@ -10,7 +10,9 @@ export interface EncryptionMark {
 const [hashKey, idKey, sealedKey] = ['pinswarm.recipients', 'pinswarm.name-key-id', 'pinswarm.name-key']
 
 /** Returns undefined if a field is invalid, or if there is no hash. */
-export function markIn ({ recipientsHash, nameKey }: Readonly<Record<string, unknown>>): EncryptionMark | undefined {
+export function markIn (
+  { recipientsHash, nameKey }: { readonly recipientsHash?: unknown, readonly nameKey?: unknown }
+): EncryptionMark | undefined {
   if (!isRecipientsHash(recipientsHash)) return undefined
   if (nameKey === undefined) return { recipientsHash }
   return isNameKey(nameKey) ? { recipientsHash, nameKey: { id: nameKey.id, sealed: nameKey.sealed } } : undefined

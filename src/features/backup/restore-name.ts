@@ -138,7 +138,7 @@ export class NameRestore {
       return 'skipped'
     }
     const name = `${version.name}@${versionId(version)}`
-    const metadata = withMark({}, markIn({ ...version }))
+    const metadata = withMark({}, markIn(version))
     const outcome = await restore({ pin: { ...pin, cid: CID.parse(version.content), name, metadata }, parts: [] })
     this.#separate.push(version)
     return outcome

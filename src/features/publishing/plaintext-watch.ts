@@ -14,7 +14,7 @@ export class PlaintextWatch {
     this.#pinset = pinset
   }
 
-  /** Takes each name of a scan. */
+  /** Checks a name. The scan for old versions calls it for each name. */
   visit (state: NameState): void {
     if (strayPlaintextAdvice(state) !== undefined) this.#names.add(state.name)
   }

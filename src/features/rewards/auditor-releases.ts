@@ -19,7 +19,7 @@ function readsEncryptedVersions (version: string): boolean {
   return Number(major) > 0 || Number(minor) >= 7
 }
 
-/** Follows the saved version of an auditor whose ping has the trait `hides`. */
+/** Appended to the saved version of an auditor whose ping has the trait `hides`. */
 const hidesSuffix = ' hides'
 
 export class AuditorReleases {

@@ -1,6 +1,6 @@
 /** Reads the files and the file names of encrypted content as plaintext. */
 import { headOf } from '../../../src/api/client/media/blobs.ts'
-import { plainEntries } from '../../../src/api/client/name-client/plain-entries.ts'
+import { plainNode } from '../../../src/api/client/name-client/plain-names.ts'
 import { type Decryption, DecryptionError } from '../../../src/content/encryption/cipher.ts'
 import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { type Reader, UnreadableFileError } from '../content/read.ts'
@@ -32,16 +32,5 @@ export function decryptingReader (client: Reader, decryption: Decryption | undef
 /** Returns a reader that decrypts the names and link targets that `reader` yields. Without the key, `open` rejects. */
 export const withPlainListings = (reader: Reader, open: () => Promise<NameCipher>): Reader => ({
   ...reader,
-  get: async (cid, options) => {
-    const node = await reader.get(cid, options)
-    if (node.kind === 'file') return node
-    const cipher = await open().catch(async (error: unknown) => {
-      // Cancel the response.
-      if (node.kind === 'directory') { for await (const _ of node.entries) break }
-      throw error
-    })
-    return node.kind === 'symlink'
-      ? { ...node, target: cipher.decrypt(node.target) }
-      : { ...node, entries: plainEntries(node.entries, cipher) }
-  }
+  get: async (cid, options) => await plainNode(await reader.get(cid, options), open)
 })

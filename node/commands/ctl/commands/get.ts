@@ -6,7 +6,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { safeFileName } from '../../../../src/content/ipfs/dag/portable-names.ts'
 import { type ContentSource, sourceOf } from '../../../client/content-source.ts'
-import { storedPath, type Target } from '../../../client/named-pins.ts'
+import { enclosingPin, storedPath, type Target } from '../../../client/named-pins.ts'
 import { note } from '../../../client/notes.ts'
 import { nameCipherOfPin, splitInside, targetSource } from '../../../client/target-source.ts'
 import { requireOutsideRecords } from '../../../folders/receive/create.ts'
@@ -44,7 +44,7 @@ const originOf = ({ path, pin }: Target): string =>
 
 /** Returns the source for a download. Without the key, `--ciphertext` also leaves the file names as they are stored. */
 async function sourceFor (context: CommandContext<typeof getFlags>, target: Target): Promise<ContentSource> {
-  const pin = target.pin ?? target.around
+  const pin = enclosingPin(target)
   const isWhole = pin !== undefined && (splitInside(pin, target.path)?.[1].length ?? 0) === 0
   try {
     if (context.flags.ciphertext && isWhole) await nameCipherOfPin(context, pin)

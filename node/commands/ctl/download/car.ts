@@ -14,7 +14,7 @@ import { inlineBlock } from '../../../../src/model/blocks/block.ts'
 import type { Block } from '../../../../src/model/blocks/connector.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import type { ClientContext } from '../../../client/context.ts'
-import { storedPath, type Target } from '../../../client/named-pins.ts'
+import { enclosingPin, storedPath, type Target } from '../../../client/named-pins.ts'
 import { blocksBelow } from '../../../client/stored-blocks.ts'
 import { splitInside, targetSource } from '../../../client/target-source.ts'
 
@@ -38,7 +38,7 @@ export async function openCar (
   target: Target,
   timeout: number | undefined
 ): Promise<AsyncIterable<Uint8Array>> {
-  const [{ path }, pin, options] = [target, target.pin ?? target.around, { signal: context.signal, timeout }]
+  const [{ path }, pin, options] = [target, enclosingPin(target), { signal: context.signal, timeout }]
   const source = targetSource(context, target)
   if (pin?.mark?.nameKey === undefined || splitInside(pin, path) === undefined) {
     // Start at the CID of the content, so that the file does not include the root block of the version.

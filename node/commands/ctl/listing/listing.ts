@@ -1,4 +1,5 @@
 /** Finds the items that the argument of `pinswarm ls` selects, and searches folders. */
+import { cancelNode } from '../../../../src/api/client/content.ts'
 import { formatCount, plural } from '../../../../src/api/overview/format.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -8,6 +9,7 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { meets } from '../../../../src/model/pin/selection.ts'
 import {
+  enclosingPin,
   firstSegment,
   isEncrypted,
   type NamedPin,
@@ -142,7 +144,7 @@ export class Listing {
   async *#target (found: Item, target: Target, argument: string, isInside: boolean): AsyncGenerator<Item> {
     const context = this.#context
     const name = argument.replace(/\/+$/, '')
-    const pin = target.pin ?? target.around
+    const pin = enclosingPin(target)
     const item: Item = { ...found, name, pin, ...isEncrypted(pin) && { encrypted: true } }
     let file: Item | undefined = item
     try {
@@ -197,8 +199,7 @@ export class Listing {
       timeout: timeoutOf(this.#context.flags)
     })
     if (node.kind !== 'directory') {
-      // Cancel the download, to release the connection.
-      if (node.kind === 'file') { for await (const _ of node.content) break }
+      await cancelNode(node)
       const size = node.kind === 'file' && node.size !== undefined ? Number(node.size) : null
       return { ...item, cid: node.cid, kind: node.kind, size }
     }

@@ -1,16 +1,10 @@
 /** `pinswarm name unlock`. */
 import { headsOf } from '../../../../src/content/versions/history.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
-import {
-  acceptNameCipher,
-  acceptVisibleNames,
-  findNameCipher,
-  requireNameCipher,
-  useIdentities
-} from '../../../client/name-keys.ts'
+import { acceptNameCipher, acceptVisibleNames, findNameCipher, requireNameCipher } from '../../../client/name-keys.ts'
 import { note } from '../../../client/notes.ts'
 import { command, UsageError } from '../command.ts'
-import { decryptFlags, decryptionOf } from '../decrypt-flags.ts'
+import { decryptFlags, useIdentityFlag } from '../decrypt-flags.ts'
 import { requireName } from '../lookup/requests.ts'
 
 export const unlock = command({
@@ -23,7 +17,7 @@ This computer then writes to the name only with that key. If the name gets anoth
   examples: [['name unlock taxes --identity key.txt', 'use the paths of taxes on this computer']],
   flags: { identity: decryptFlags.identity },
   run: async (context) => {
-    useIdentities(context, await decryptionOf(context.flags))
+    await useIdentityFlag(context)
     const state = await requireName(context, context.args[0])
     const { name, current, current: { nameKey, recipientsHash, writer }, versions } = state
     if (recipientsHash === undefined) throw new UsageError(`${JSON.stringify(name)} is not encrypted`)

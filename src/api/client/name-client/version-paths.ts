@@ -3,11 +3,11 @@ import { LruMap } from '../../../base/collections/bounded-map.ts'
 import { type NameCipher, namesHidden, withPlainNames } from '../../../content/encryption/hidden-names.ts'
 import { nameNotFound, type NameVersion } from '../../../content/versions/names.ts'
 import { ApiError } from '../../errors.ts'
-import { type ContentOptions, type DirectoryEntry, nodeOf } from '../content.ts'
+import { cancelNode, type ContentOptions, type DirectoryEntry, nodeOf } from '../content.ts'
 import { escapedPath, type JsonClient } from '../json-client.ts'
 import { getName } from '../names.ts'
 import type { ClientResponse } from '../requests/transport.ts'
-import { plainEntries } from './plain-entries.ts'
+import { plainEntries } from './plain-names.ts'
 
 /** A version, or the part of it that an application has kept. */
 export type ReadVersion = Pick<NameVersion, 'cid' | 'name' | 'recipientsHash' | 'nameKey'>
@@ -79,7 +79,7 @@ async function requestStored (
   }
 }
 
-/** The stored segments that listings have had. With them, reading all files of a folder lists it only once. */
+/** The stored segments seen in listings, so that reading all files of a folder lists it only once. */
 const listed = new WeakMap<NameCipher, LruMap<string, true>>()
 const rememberedSegments = 200_000
 
@@ -97,8 +97,7 @@ async function* storedEntries (
 ): AsyncGenerator<DirectoryEntry> {
   const node = await nodeOf(response)
   if (node.kind !== 'directory') {
-    // Cancel the response.
-    if (node.kind === 'file') { for await (const _ of node.content) break }
+    await cancelNode(node)
     throw new ApiError(404, `${title} is a ${node.kind}, not a folder`, { errorCode: 'path_not_found' })
   }
   for await (const entry of node.entries) {
@@ -109,7 +108,7 @@ async function* storedEntries (
 
 /**
  * Requests the content at `options.path`. A writer of the name may have chosen the key for its file names, so a hidden
- * segment is sent only if a listing has had it.
+ * segment is sent only if it has appeared in a listing.
  */
 export async function requestPath (
   client: JsonClient,
@@ -151,5 +150,5 @@ export async function* listVersion (
   const { path, nameCipher } = options
   const response = await requestPath(client, version, { ...options, isListing: true })
   const entries = storedEntries(response, path || version.name, nameCipher)
-  yield* nameCipher === undefined ? entries : plainEntries(entries, nameCipher)
+  yield* nameCipher === undefined ? entries : plainEntries(entries, nameCipher.decrypt)
 }

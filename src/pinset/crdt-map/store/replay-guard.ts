@@ -80,7 +80,8 @@ export class ReplayGuard<T> implements BatchGuard<T> {
     const operations: StoreOperation[] = batch.operations
     if (origin === 'oldest-first') replay.expectOldestFirst(map.wanted.keys(), this.#height)
     const leavesMissing = batch.missing.size > 0
-    // A relayed announcement can bring the first block of a new peer before any peer has reported its heads.
+    // A block with missing parents is applied at once, and `merged` then begins a replay. The first block of an empty
+    // map is history instead: a relayed announcement can bring it before any peer has reported its heads.
     if (leavesMissing && map.heads.size === 0) replay.expect([], batch.missing.keys(), topOf(blocks))
     const timing = origin === 'local' ? 'current' : replay.timingOf(blocks, leavesMissing, holder.isHolding)
     if (replay.isOldestFirst) operations.push({ type: 'put', key, value: new Uint8Array(0) })

@@ -1,7 +1,7 @@
 /** Tests what earlier releases do with an encrypted name, and what clients refuse to send through them. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { beforeAll, describe, expect, test, type TestContext, vi } from 'vitest'
 import { ClusterClient } from '../../../../src/api/client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -17,27 +17,30 @@ import { eventually } from '../../support/servers.ts'
 const name = 'users/ana/taxes'
 const secret = 'the plaintext of a private file. '.repeat(2000)
 
+/** Starts a cluster of a server of `release` and a current one. `source` is an empty folder. */
+async function withOldServer (release: '0.6.0' | '0.7.0', t: TestContext, settings: Record<string, string> = {}) {
+  const [machines, work] = [new Machines(), await temporaryFolder()]
+  t.onTestFailed(() => machines.printLogs())
+  t.onTestFinished(async () => await machines.remove())
+  const variables = { XDG_STATE_HOME: join(work, 'state'), XDG_CACHE_HOME: join(work, 'cache'), ...settings }
+  const [old, current] = [await machines.create('old', variables), await machines.create('current', variables)]
+  old.install(await buildRelease(release))
+  await old.start()
+  await current.start('join', (await old.invite()).trim())
+  await eventually(async () => expect([await old.servers(), await current.servers()]).toEqual([2, 2]))
+  await mkdir(join(work, 'taxes'))
+  return { old, current, key: join(work, 'key.txt'), source: join(work, 'taxes'), backup: join(work, 'backup') }
+}
+
 describe.runIf(has('history'))(`a server of 0.6.0${needs('history')}`, () => {
   beforeAll(async () => void await buildRelease('0.6.0'), 1_200_000)
 
   test('stores and backs up an encrypted name, but cannot edit, read or count it', { timeout: 600_000 }, async (t) => {
-    const [machines, work] = [new Machines(), await temporaryFolder()]
-    t.onTestFailed(() => machines.printLogs())
-    t.onTestFinished(async () => await machines.remove())
-    const [key, source, backup] = [join(work, 'key.txt'), join(work, 'taxes'), join(work, 'backup')]
-    const variables = {
-      XDG_STATE_HOME: join(work, 'state'),
-      XDG_CACHE_HOME: join(work, 'cache'),
+    const { old, current, key, source, backup } = await withOldServer('0.6.0', t, {
       // Tokens need an API with credentials.
       CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'admin:password',
       CLUSTER_CREDENTIALS: 'admin:password'
-    }
-    const [old, current] = [await machines.create('old', variables), await machines.create('current', variables)]
-    old.install(await buildRelease('0.6.0'))
-    await old.start()
-    await current.start('join', (await old.invite()).trim())
-    await eventually(async () => expect([await old.servers(), await current.servers()]).toEqual([2, 2]))
-    await mkdir(source)
+    })
     await writeFile(join(source, 'a.txt'), secret)
     const [recipient] = /age1\w+/.exec(await current.pinswarm(`keygen ${key}`)) ?? []
     await current.pinswarm(`publish ${source} --name ${name} --encrypt-to ${recipient} --visible-names --wait`)
@@ -98,17 +101,8 @@ describe.runIf(has('history'))(`a server of 0.7.0${needs('history')}`, () => {
   beforeAll(async () => void await buildRelease('0.7.0'), 1_200_000)
 
   test('shares its encrypted names, and adds no plain file name to hidden ones', { timeout: 600_000 }, async (t) => {
-    const [machines, work] = [new Machines(), await temporaryFolder()]
-    t.onTestFailed(() => machines.printLogs())
-    t.onTestFinished(async () => await machines.remove())
-    const [key, source, file] = [join(work, 'key.txt'), join(work, 'taxes'), join(work, 'taxes', 'a.txt')]
-    const variables = { XDG_STATE_HOME: join(work, 'state'), XDG_CACHE_HOME: join(work, 'cache') }
-    const [old, current] = [await machines.create('old', variables), await machines.create('current', variables)]
-    old.install(await buildRelease('0.7.0'))
-    await old.start()
-    await current.start('join', (await old.invite()).trim())
-    await eventually(async () => expect([await old.servers(), await current.servers()]).toEqual([2, 2]))
-    await mkdir(source)
+    const { old, current, key, source } = await withOldServer('0.7.0', t)
+    const file = join(source, 'a.txt')
     await writeFile(file, 'one')
     const to = `--encrypt-to ${(await old.pinswarm(`keygen ${key}`)).trim()}`
     await old.pinswarm(`publish ${source} --name visible ${to} --wait`)
