@@ -11,7 +11,7 @@ import type { HashedTree } from '../../../src/features/folders/local-tree.ts'
 import { type Attributes, importFolder, importSingleFile } from '../../../src/features/publishing/import-content.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { type Found, streamedEntries, type Totals } from '../disk/files.ts'
-import { type EncryptedSource, findCiphertexts } from './encryption/ciphertexts.ts'
+import { type EncryptedSource, findCiphertexts } from './ciphertexts.ts'
 import type { OpenSource } from './source.ts'
 
 export interface HashedContent extends HashedTree {

@@ -10,7 +10,7 @@ import { type Found, onDisk, realPathOf } from '../disk/files.ts'
 import { type AttributeFlags, LocalWalk, type SourceScope } from '../disk/local-walk.ts'
 import { isAbandoned } from '../disk/partial.ts'
 import { sha256 } from '../record/places.ts'
-import { KeySearch } from './encryption/key-search.ts'
+import { KeySearch } from './key-search.ts'
 import type { FolderOptions } from './settings.ts'
 import { checkSources, openSource, walkPolicy } from './source.ts'
 

@@ -8,8 +8,8 @@ import type { Found, Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
 import { LocalContent, type UseRules } from './content.ts'
 import { Disks } from './disks.ts'
-import { KeySearch } from './encryption/key-search.ts'
 import { stampOf } from './file-cache.ts'
+import { KeySearch } from './key-search.ts'
 
 export interface SourceOptions {
   readonly share: boolean

@@ -18,7 +18,7 @@ import { type PutCipher, requireRecipients } from '../../../folders/put/cipher.t
 import { placedEntries, placeEntries, type Placement, totalsOf } from '../../../folders/put/placements.ts'
 import { SourceScopes } from '../../../folders/record/source-scope.ts'
 import { attributeWarnings, resolveAttributes } from '../../../folders/send/attributes.ts'
-import { warnOfStoredKeys } from '../../../folders/send/encryption/key-reports.ts'
+import { warnOfStoredKeys } from '../../../folders/send/key-reports.ts'
 import { isSite } from '../../../folders/send/site-checks.ts'
 import { checkSources, type OpenSource, openSource, walkPolicy } from '../../../folders/send/source.ts'
 import { recipientsFlag } from '../../recipients-flag.ts'

@@ -1,9 +1,9 @@
 /** Applies the rule that a new list of recipients has keys of one kind. A list that is in use keeps working. */
-import type { Encryption } from '../../../../src/content/encryption/cipher.ts'
-import { headsOf } from '../../../../src/content/versions/history.ts'
-import type { FolderRecord, RecordOrigin } from '../../../../src/features/folders/record.ts'
-import { requireUnmixed } from '../../disk/key-files.ts'
-import type { Before } from '../settings.ts'
+import type { Encryption } from '../../../src/content/encryption/cipher.ts'
+import { headsOf } from '../../../src/content/versions/history.ts'
+import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
+import { requireUnmixed } from '../disk/key-files.ts'
+import type { Before } from './settings.ts'
 
 /** Throws UsageError if a publish would start to encrypt to a mix of post-quantum and classic keys. */
 export function checkNewRecipients (

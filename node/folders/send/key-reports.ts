@@ -1,14 +1,14 @@
 /** Reports the private keys that a command leaves out, if the name or a job has stored them so far. */
-import { shortList } from '../../../../src/base/format-list.ts'
-import { nodeAt } from '../../../../src/content/versions/merge/nodes.ts'
-import type { NameVersion } from '../../../../src/content/versions/names.ts'
-import type { FolderRecord } from '../../../../src/features/folders/record.ts'
-import type { ClientContext } from '../../../client/context.ts'
-import { isUnattended } from '../../../client/job-run.ts'
-import { note } from '../../../client/notes.ts'
-import { rootOf } from '../../../client/versions.ts'
-import { quoted } from '../../../system/shell.ts'
-import type { Before } from '../settings.ts'
+import { shortList } from '../../../src/base/format-list.ts'
+import { nodeAt } from '../../../src/content/versions/merge/nodes.ts'
+import type { NameVersion } from '../../../src/content/versions/names.ts'
+import type { FolderRecord } from '../../../src/features/folders/record.ts'
+import type { ClientContext } from '../../client/context.ts'
+import { isUnattended } from '../../client/job-run.ts'
+import { note } from '../../client/notes.ts'
+import { rootOf } from '../../client/versions.ts'
+import { quoted } from '../../system/shell.ts'
+import type { Before } from './settings.ts'
 
 /** Returns a warning if a version has one of these paths. With `stays`, the command does not remove them. */
 async function exposureOf (

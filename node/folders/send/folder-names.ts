@@ -1,22 +1,22 @@
 /** Decides whether an encrypted publish hides its file names, and with which key. */
-import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { namesApi } from '../../../../src/api/definitions/names.ts'
-import { errorCodeOf } from '../../../../src/base/error-codes.ts'
-import { hashRecipients } from '../../../../src/content/encryption/cipher.ts'
-import type { NameCipher } from '../../../../src/content/encryption/hidden-names.ts'
-import { headsOf } from '../../../../src/content/versions/history.ts'
-import type { NameState } from '../../../../src/content/versions/names.ts'
-import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
-import type { FolderRecord, RecordOrigin } from '../../../../src/features/folders/record.ts'
-import type { ClientContext } from '../../../client/context.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { namesApi } from '../../../src/api/definitions/names.ts'
+import { errorCodeOf } from '../../../src/base/error-codes.ts'
+import { hashRecipients } from '../../../src/content/encryption/cipher.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
+import { headsOf } from '../../../src/content/versions/history.ts'
+import type { NameState } from '../../../src/content/versions/names.ts'
+import { isEncrypted } from '../../../src/content/versions/recipients.ts'
+import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
+import type { ClientContext } from '../../client/context.ts'
 import {
   acceptedKeyOf,
   newNameCipher,
   requireNameCipher,
   useNameCipher,
   writingCipher
-} from '../../../client/name-keys.ts'
-import { UsageError } from '../../../system/usage-error.ts'
+} from '../../client/name-keys.ts'
+import { UsageError } from '../../system/usage-error.ts'
 import type { FolderEncryption } from './folder-encryption.ts'
 
 export interface NamesInput {
@@ -35,7 +35,7 @@ export interface NamesInput {
 /** Returns the key in the folder's record, unless the record is foreign and the user has accepted a key. */
 async function rememberedCipher (context: ClientContext, { record: { name, nameKey }, origin }: NamesInput) {
   if (nameKey === undefined) return undefined
-  const cipher = (await import('../../../../src/content/encryption/name-cipher.ts')).nameCipherOf(
+  const cipher = (await import('../../../src/content/encryption/name-cipher.ts')).nameCipherOf(
     nameKey.secret,
     nameKey
   )

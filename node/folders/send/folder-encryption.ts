@@ -1,12 +1,12 @@
 /** Decides whether a publish encrypts, and to which recipients. They come only from the user, never from the cluster. */
-import { CodedError } from '../../../../src/base/error-codes.ts'
-import { type Encryption, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
-import type { NameCipher } from '../../../../src/content/encryption/hidden-names.ts'
-import type { NameState } from '../../../../src/content/versions/names.ts'
-import { hasMixedKeys, isEncrypted } from '../../../../src/content/versions/recipients.ts'
-import type { FolderRecord } from '../../../../src/features/folders/record.ts'
-import { UsageError } from '../../../system/usage-error.ts'
-import { isSite } from '../site-checks.ts'
+import { CodedError } from '../../../src/base/error-codes.ts'
+import { type Encryption, hashRecipients } from '../../../src/content/encryption/cipher.ts'
+import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
+import type { NameState } from '../../../src/content/versions/names.ts'
+import { hasMixedKeys, isEncrypted } from '../../../src/content/versions/recipients.ts'
+import type { FolderRecord } from '../../../src/features/folders/record.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { isSite } from './site-checks.ts'
 
 export interface EncryptionOptions {
   readonly encryptTo: readonly string[]
@@ -107,7 +107,7 @@ export async function resolveEncryption (
       } has a conflict with other keys, because two machines have created it, or changed its keys, while they were apart. Nothing was published. On one computer, run "name unlock", and then "publish" with --encrypt-to and --change-recipients. That keeps the other machine's files in a pin, from which you can copy them back`
     )
   }
-  const encryption = await (await import('../../disk/encryption.ts')).encryptionTo(recipients)
+  const encryption = await (await import('../disk/encryption.ts')).encryptionTo(recipients)
   const keepsAll = remembered?.length && remembered.every((each) => encryption.recipients.includes(each))
   return {
     ...encryption,

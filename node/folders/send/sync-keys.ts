@@ -1,14 +1,14 @@
 /** Finds the keys of an encrypted folder that syncs. It needs a private key, because it also receives files. */
 import { resolve, sep } from 'node:path'
-import { type Decryption } from '../../../../src/content/encryption/cipher.ts'
-import type { NameState } from '../../../../src/content/versions/names.ts'
-import { isEncrypted } from '../../../../src/content/versions/recipients.ts'
-import type { FolderRecord } from '../../../../src/features/folders/record.ts'
-import { UsageError } from '../../../system/usage-error.ts'
-import { realPathOf } from '../../disk/files.ts'
-import { relativeInside } from '../../disk/patterns.ts'
-import { ownRecipients } from '../../record/own-recipients.ts'
-import type { OpenSource } from '../source.ts'
+import { type Decryption } from '../../../src/content/encryption/cipher.ts'
+import type { NameState } from '../../../src/content/versions/names.ts'
+import { isEncrypted } from '../../../src/content/versions/recipients.ts'
+import type { FolderRecord } from '../../../src/features/folders/record.ts'
+import { UsageError } from '../../system/usage-error.ts'
+import { realPathOf } from '../disk/files.ts'
+import { relativeInside } from '../disk/patterns.ts'
+import { ownRecipients } from '../record/own-recipients.ts'
+import type { OpenSource } from './source.ts'
 
 export interface SyncKeys {
   readonly decryption: Decryption
@@ -36,7 +36,7 @@ export async function syncKeysOf (
   if (paths.length === 0) {
     throw new UsageError(`syncing ${name} needs a private key, because it is encrypted. Add --identity KEYFILE`)
   }
-  const { decryptionWith, encryptionTo } = await import('../../disk/encryption.ts')
+  const { decryptionWith, encryptionTo } = await import('../disk/encryption.ts')
   // A mistyped public key would otherwise be reported as a wrong key file.
   if (encryptTo.length > 0) await encryptionTo(encryptTo)
   const decryption = await decryptionWith(paths)
