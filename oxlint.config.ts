@@ -8,7 +8,7 @@ const features: Readonly<Record<string, readonly string[]>> = {
   access: ['repair'],
   alerts: ['repair'],
   backup: [],
-  customers: ['publishing'],
+  customers: ['editing', 'publishing'],
   editing: ['publishing'],
   folders: [],
   jobs: [],

@@ -9,6 +9,7 @@ import type { ClusterPeer } from '../src/cluster/peer.ts'
 import type { HeliaBackend } from '../src/content/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/content/ipfs/embedded/helia.ts'
 import type { ListSigner } from '../src/features/access/list-signer.ts'
+import { Downloads } from '../src/features/customers/downloads.ts'
 import type { Replication } from '../src/features/repair/replication.ts'
 import type { Libp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import type { RunOptions } from './assembly/run-options.ts'
@@ -17,7 +18,7 @@ import { openStorage } from './assembly/storage.ts'
 import { prepareAccess } from './features/access/feature.ts'
 import { attachAlerts } from './features/alerts/feature.ts'
 import { prepareJobWatch } from './features/alerts/job-watch.ts'
-import { attachCustomers } from './features/customers/feature.ts'
+import { attachCustomers, outsideOf } from './features/customers/feature.ts'
 import type { Feature } from './features/feature.ts'
 import { attachJobs } from './features/jobs/feature.ts'
 import { attachRepair } from './features/repair/feature.ts'
@@ -63,7 +64,14 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const server = await startServer(options, storage, hooks, stack, abort)
 
     // 3. The features. Each is attached after the features that it uses.
-    const sharing = await prepared.sharing.attach(server, hooks.list)
+    const downloads = new Downloads(storage.store)
+    const customers = attachCustomers(server.peer.context, {
+      ...server,
+      downloads,
+      names: server.peer.names,
+      outside: await outsideOf(server)
+    })
+    const sharing = await prepared.sharing.attach(server, hooks.list, downloads.count)
     const payouts = await prepared.rewards.attach(server, prepared.access.signer.list)
     const access = prepared.access.attach(server, sharing.links, payouts.rewards)
     const repair = attachRepair(server)
@@ -82,8 +90,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       repair,
       payouts,
       access,
+      customers,
       sharing,
-      attachCustomers(server.peer.context, server),
       jobWatch,
       alerts,
       settings
@@ -95,7 +103,9 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       routes: features.flatMap(({ routes = [] }) => routes),
       gateway: sharing.gateway,
       secretInvitation: access.secretInvitation,
-      rewards: payouts.rewards
+      rewards: payouts.rewards,
+      requests: customers.requests,
+      onSent: downloads.count
     }
     const apis = await startApis(server, served, stack, abort)
 

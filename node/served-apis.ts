@@ -1,4 +1,5 @@
 /** Starts the HTTP APIs of a Node.js peer. */
+import type { PinsvcOptions } from '../src/api/pinsvc/pinsvc.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import type { Invitation, RestRoute } from '../src/api/routes/route.ts'
 import type { AbortOptions } from '../src/base/component.ts'
@@ -19,7 +20,7 @@ export type ServedApis = {
 }
 
 /** The routes and objects that the peer's features provide to the APIs. */
-interface ServedFeatures extends Pick<Sharing, 'gateway'> {
+interface ServedFeatures extends Pick<Sharing, 'gateway'>, Pick<ApiHost, 'onSent'>, Pick<PinsvcOptions, 'requests'> {
   readonly routes: readonly RestRoute[]
   readonly secretInvitation: () => Promise<Invitation>
   readonly rewards: Rewards | undefined
@@ -28,7 +29,7 @@ interface ServedFeatures extends Pick<Sharing, 'gateway'> {
 /** Creates the configured API servers without starting them. */
 async function openApis (
   { peer, ipfs: { connector }, tracing, config, folder, logger }: Server,
-  { routes, gateway, secretInvitation }: ServedFeatures
+  { routes, gateway, secretInvitation, requests, onSent }: ServedFeatures
 ): Promise<ServedApis> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, cluster, ipfsConnector } = config()
   const usesKubo = ipfsConnector.kind === 'ipfshttp'
@@ -41,12 +42,14 @@ async function openApis (
     closedToGateway: () => gateway.wasEnabled,
     allowedHosts: cluster.allowedApiHosts,
     usesKubo,
+    onSent,
     credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
   }
   return {
     rest: restapi
       && await openRestApi(peer, restapi, host, secretInvitation, [...raftRoutes(peer.consensus), ...routes]),
-    pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
+    pinsvc: pinsvcapi
+      && await openPinsvcApi(peer, pinsvcapi, host, { requests, inventory: peer.replication?.inventory }),
     proxy: ipfsproxy
       && openIpfsProxy(
         { cluster: peer, connector: proxied, isKubo: usesKubo, isFollower: peer.context.options.followerMode },

@@ -19,7 +19,7 @@ import type { HttpServer } from '../http/server.ts'
 import { createHttpServer } from '../http/server.ts'
 import { certificateOf } from './certificate-files.ts'
 
-export interface ApiHost {
+export interface ApiHost extends Pick<ServiceOptions, 'onSent'> {
   /** Base folder for relative paths in the configuration. */
   readonly folder: Folder
   readonly logger: ComponentLogger
@@ -100,6 +100,7 @@ export async function openHttpApi (
     login: config.basicAuthCredentials === null ? undefined : loginWith(() => credentials(section)),
     tokens: tokenGate(tokensOf(folder, logger.forComponent(section))),
     log: logger.forComponent(section),
+    onSent: host.onSent,
     headers: config.headers,
     cors: {
       allowedOrigins: config.corsAllowedOrigins,

@@ -11,10 +11,11 @@ import type { HeliaComponents } from '../../src/content/ipfs/embedded/helia.ts'
 import type { HeliaConnector } from '../../src/content/ipfs/embedded/helia.ts'
 import { ServerConnector, type ServerStoreOptions } from '../../src/content/ipfs/space/server-connector.ts'
 import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
-import type { ContentNetwork, MemberBlocks } from '../../src/model/blocks/block-sources.ts'
+import type { MemberBlocks } from '../../src/model/blocks/block-sources.ts'
 import type { BandwidthLimits } from '../../src/network/bandwidth/limits.ts'
 import { contentNode, type ContentNodeComponents } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
+import type { PublicNetwork } from './public/public-network.ts'
 import type { PublicNode, PublicNodeComponents } from './public/public-node.ts'
 import { StoreDisk, type StoreDiskOptions } from './store/store-disk.ts'
 
@@ -26,7 +27,7 @@ export interface HeliaNodeComponents {
   /** Called with the opened store, so that the caller can change the storage limit while the store is in use. */
   readonly onOpen?: ((disk: StoreDisk) => void) | undefined
   /** Receives the started node on the public IPFS network. */
-  readonly onPublicNode?: ((node: PublicNode) => void) | undefined
+  readonly onPublicNode?: ((node: PublicNode, network: PublicNetwork) => void) | undefined
 }
 
 export interface HeliaNodeOptions extends ServerStoreOptions, StoreDiskOptions {
@@ -85,7 +86,7 @@ async function openPublicNetwork (
   node: PublicNode,
   { storage, ...shared }: Omit<ContentNodeComponents, 'key'>,
   { sources, publicBlocks = { get: async () => undefined } }: HeliaNodeOptions
-): Promise<ContentNetwork> {
+): Promise<PublicNetwork> {
   const { publicNetwork } = await import('./public/public-network.ts')
   // Kubo sends its wants only to a node without a public address, so the content node needs an identity of its own.
   const cluster = contentNode({ key: await generateKeyPair('Ed25519'), storage, ...shared }, { sources })
@@ -119,11 +120,10 @@ export async function openHelia (
         { key, logger, sources: options.sources ?? (() => []) },
         options.publicNetwork
       )
-    if (publicNode !== undefined) onPublicNode?.(publicNode)
     const shared = { storage, logger, wrapStream: limits?.wrapStream }
-    const unlimited = publicNode === undefined
-      ? contentNode({ key, ...shared }, options)
-      : await openPublicNetwork(publicNode, shared, options)
+    const outside = publicNode && await openPublicNetwork(publicNode, shared, options)
+    if (publicNode && outside) onPublicNode?.(publicNode, outside)
+    const unlimited = outside ?? contentNode({ key, ...shared }, options)
     const network = limits?.network(unlimited) ?? unlimited
     const resolveName = async (path: string, abort: AbortOptions): Promise<string> => {
       const [names, { DhtClient }] = await Promise.all([import('./ipns/resolve.ts'), import('./dht/dht-client.ts')])

@@ -16,6 +16,7 @@ import type { Folder } from '../folder/folder.ts'
 import { diskFree } from '../system/disk-free.ts'
 import { openHelia } from './helia-node.ts'
 import { nodeKuboPost } from './kubo-post.ts'
+import type { PublicNetwork } from './public/public-network.ts'
 import type { PublicNode } from './public/public-node.ts'
 import type { Reserves } from './store/reserves.ts'
 import type { StoreDisk } from './store/store-disk.ts'
@@ -40,6 +41,7 @@ export interface OpenedConnector {
   readonly services: readonly Startable[]
   /** The started node of an embedded store with `network: "public"`. */
   readonly publicNode?: PublicNode | undefined
+  readonly publicNetwork?: PublicNetwork | undefined
   /** Changes the storage limit. Undefined with kubo, which has its own. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   /** Returns messages about disk problems that the operator should fix, although the store still works. */
@@ -73,14 +75,15 @@ export async function openConnector (
     }
     let disk: StoreDisk | undefined
     const onOpen = (opened: StoreDisk): void => void (disk = opened)
-    let publicNode: PublicNode | undefined
-    const onPublicNode = (node: PublicNode): void => void (publicNode = node)
+    let started: Pick<OpenedConnector, 'publicNode' | 'publicNetwork'> = {}
+    const onPublicNode = (node: PublicNode, onIt: PublicNetwork): void =>
+      void (started = { publicNode: node, publicNetwork: onIt })
     const components = { logger, measures, members, limits, onOpen, onPublicNode }
     const connector = await openHelia(folder.at(ipfs.helia.folder), components, { ...options, peerFolder: folder.path })
     return {
       connector,
       services: [],
-      publicNode,
+      ...started,
       setStorageMax: (bytes) => {
         if (disk !== undefined) disk.storage.storageMax = bytes
       },

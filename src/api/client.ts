@@ -37,7 +37,7 @@ import type { PeerInfo, RepoGc } from '../network/rpc/methods.ts'
 import type { Bandwidth } from '../network/transport/transport.ts'
 import { type AccountClient, accountClient } from './client/account.ts'
 import { type AddInput, warnIfOnlyAwaited } from './client/add-input.ts'
-import type { ContentOptions, RemoteNode } from './client/content.ts'
+import type { ContentOptions, RangeOptions, RemoteNode } from './client/content.ts'
 import { fileOf, nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 import type { Invite } from './client/invite.ts'
@@ -76,7 +76,7 @@ export { HeadsChangedError } from '../content/versions/names.ts'
 export type { ApiEvent } from './events.ts'
 export type { AddCallOptions, ScopeOptions } from './client/json-client.ts'
 export type { ClientOptions } from './client/requests/request-sender.ts'
-export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
+export type { ContentOptions, DirectoryEntry, RangeOptions, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/requests/query.ts'
 export type { Identifier, PinRequest } from '../model/pin/pin.ts'
 export type { BlockedPin, BlockedPinCode, DrainStatus, Verification } from '../features/repair/drains/status.ts'
@@ -312,10 +312,10 @@ export class ClusterClient {
   async get (target: Identifier, options?: ContentOptions): Promise<RemoteNode> {
     return await nodeOf(await this.json.content(target, options))
   }
-  /** Streams the bytes of a file. Throws at the end if the response was truncated. */
+  /** Streams the bytes of a file, or a range of them. Throws at the end if the response was truncated. */
   async *cat (
     target: Identifier,
-    options?: ContentOptions & { readonly offset?: bigint | number | undefined }
+    options?: RangeOptions
   ): AsyncIterable<Uint8Array> {
     yield* fileOf(await this.json.content(target, options), target.toString())
   }

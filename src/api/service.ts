@@ -4,6 +4,7 @@
  */
 import type { Clock, Logger } from '../base/component.ts'
 import { systemClock } from '../base/component.ts'
+import type { OnSent } from '../features/customers/downloads.ts'
 import type { Caller, Login } from './auth/auth.ts'
 import { rightsOf, whyRefused } from './auth/rights.ts'
 import { hasScope, isUploadToken } from './auth/scopes.ts'
@@ -14,7 +15,7 @@ import type { CorsOptions } from './http/cors.ts'
 import { createCors } from './http/cors.ts'
 import type { Problem } from './http/problem.ts'
 import type { ApiRequest, HeaderList } from './http/response.ts'
-import { ApiResponse, empty, failureWith } from './http/response.ts'
+import { ApiResponse, counted, empty, failureWith } from './http/response.ts'
 import { createRouter, errorResponse, splitUrl } from './router.ts'
 import type { RequestParts, Route } from './routes/route.ts'
 
@@ -37,6 +38,8 @@ export interface ServiceOptions {
   readonly tokens?: TokenGate | undefined
   /** Logs the error details that are hidden from callers with an upload token. @default silent */
   readonly log?: Logger | undefined
+  /** Receives the bytes that are sent to callers with an upload token. @internal */
+  readonly onSent?: OnSent | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
 }
@@ -80,6 +83,7 @@ export function createService<C> (
     login,
     tokens,
     log,
+    onSent,
     clock = systemClock
   }: ServiceComponents<C>
 ): Api {
@@ -109,7 +113,10 @@ export function createService<C> (
         return reason === undefined ? undefined : problem(403, `forbidden: ${reason}`)
       }
     })
-    return isUploadToken(grant) ? withoutDetails(response, log) : response
+    if (grant === undefined || !isUploadToken(grant)) return response
+    const { status, headers, body, trailers } = withoutDetails(response, problem, log)
+    const onBytes = (bytes: number): void => onSent?.(grant.owner, 'token', bytes)
+    return new ApiResponse({ status, headers, trailers, body: response.status < 300 ? counted(body, onBytes) : body })
   }
 
   return {

@@ -5,6 +5,7 @@
 
 /** The error codes that this release knows. A newer peer may send others. */
 export type ErrorCode =
+  | 'account_suspended'
   | 'conflict'
   | 'content_shrunk'
   | 'content_unavailable'
@@ -80,6 +81,7 @@ export const errorCodeOf = (error: unknown): ErrorCode | undefined =>
  */
 const statuses = new Map<ErrorCode | undefined, number>([
   ['invalid_request', 400],
+  ['account_suspended', 403],
   ['forbidden', 403],
   ['quota_exceeded', 403],
   ['pin_not_found', 404],

@@ -1,6 +1,7 @@
 /** The decoders that concern names: RPC methods of tabs, a folder's record, a site's special files and usage samples. */
 import { decodeIgnoreFile } from '../../node/folders/disk/ignore-file.ts'
 import { decodeAges } from '../../node/folders/record/trash.ts'
+import { decodeDescription, decodeRequest } from '../../src/api/pinsvc/customers/request-record.ts'
 import { concat } from '../../src/base/encoding/bytes.ts'
 import { checksum } from '../../src/base/encoding/checksum.ts'
 import { nameOfBytes } from '../../src/base/encoding/file-names.ts'
@@ -107,13 +108,23 @@ export const nameDecoders: readonly Decoder[] = [
   {
     name: 'usage-sample',
     errors,
-    seeds: () => [new TextEncoder().encode('7\nana 65536\n-b_1 9007199254740993')],
+    seeds: () => [new TextEncoder().encode('7\nana 65536\n-b_1 9007199254740993\nben 0 1 2 3')],
     // The input gets its checksum here, because no mutation would pass it.
     decode: (body) => {
       const sum = checksum('/customers/usage/2027-01-31', body).toString(16).padStart(8, '0')
       return decodeSample('2027-01-31', concat([new TextEncoder().encode(`${sum}\n`), body]))
     },
     encode: (sample: Sample) => encodeSample('2027-01-31', sample).subarray(9)
+  },
+  {
+    name: 'pin-request',
+    errors: [],
+    seeds: () => [
+      new TextEncoder().encode(
+        '{"id":"a-b","name":"n","meta":{"a":"b"},"created":"c","cid":"bafkqaaa","origins":["/ip4/192.0.2.1/tcp/1"],"owner":"ana","max_bytes":65536,"share":true,"deadline":1,"failure":"f"}'
+      )
+    ],
+    decode: (bytes) => [decodeRequest, decodeDescription].map((decode) => decode(new TextDecoder().decode(bytes)))
   },
   {
     name: 'site-links',

@@ -243,16 +243,26 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       }
     },
     customers: {
-      summary: 'Show the usage of the owners of upload tokens',
+      summary: 'Manage the accounts of the owners of upload tokens',
       defaultCommand: 'ls',
       commands: {
         ls: printing(
           'List the names, bytes and quota of each customer',
-          async () => (await import('./commands/customers.ts')).ls
+          async () => (await import('./customers/list.ts')).ls
         ),
+        set: lazy(
+          'Change the quota and the limits of an account',
+          async () => (await import('./customers/change.ts')).set
+        ),
+        suspend: lazy(
+          'Stop the uploads and the links of an account',
+          async () => (await import('./customers/change.ts')).suspend
+        ),
+        resume: lazy('Lift the suspension of an account', async () => (await import('./customers/change.ts')).resume),
+        rm: lazy('End an account, and remove its files', async () => (await import('./customers/change.ts')).rm),
         usage: lazy(
-          'Print the byte-days of a month as CSV',
-          async () => (await import('./commands/customers.ts')).usage
+          'Print the byte-days and downloads of a month as CSV',
+          async () => (await import('./customers/list.ts')).usage
         )
       }
     },

@@ -1,6 +1,7 @@
 /** Attaches sharing to a server: the gateway, private links, IPNS addresses and announcements. */
 import { sharingHandlers } from '../../../src/api/sharing/rpc-handlers.ts'
 import type { MemberList } from '../../../src/features/access/member-list.ts'
+import type { OnSent } from '../../../src/features/customers/downloads.ts'
 import type { FeatureHooks } from '../../assembly/hooks.ts'
 import type { RunOptions } from '../../assembly/run-options.ts'
 import type { Server } from '../../assembly/server.ts'
@@ -13,7 +14,7 @@ export interface PreparedSharing {
     FeatureHooks,
     'publicBlocks' | 'keepsVersion' | 'onErased' | 'sharingHandlers' | 'ipnsAddresses' | 'isPublic'
   >
-  readonly attach: (server: Server, list: MemberList) => Promise<Sharing>
+  readonly attach: (server: Server, list: MemberList, onSent: OnSent) => Promise<Sharing>
 }
 
 /**
@@ -43,11 +44,12 @@ export async function prepareSharing (
             .map(([address, { name }]) => [address, name])
         )
     },
-    attach: async (server, list) => {
+    attach: async (server, list, onSent) => {
       const { lanes, limits, ipfs: { publicNode } } = server
       return sharing = await openSharing({
         ...server,
         list,
+        onSent,
         members: lanes.reads,
         upload: limits.upload,
         publicNode,

@@ -7,9 +7,12 @@ import { type ComponentLogger, errorText, type Startable } from '../../../src/ba
 import type { Store } from '../../../src/base/store/store.ts'
 import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import { isSuspended, ownerOfPin, ownerOfSuspension } from '../../../src/cluster/withdrawals/suspensions.ts'
 import type { Config } from '../../../src/config/config.ts'
 import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
+import { prefixOfOwner } from '../../../src/content/versions/syntax.ts'
 import type { MemberList } from '../../../src/features/access/member-list.ts'
+import type { OnSent } from '../../../src/features/customers/downloads.ts'
 import { unreachedServers } from '../../../src/features/editing/unreached.ts'
 import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
@@ -17,6 +20,7 @@ import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
 import { PublicContent } from '../../../src/features/sharing/public-content.ts'
 import type { LocalBlocks } from '../../../src/model/blocks/block-exchange.ts'
 import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
+import type { Pin } from '../../../src/model/pin/pin.ts'
 import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
 import type { KeyRing } from '../../ipfs/ipns/key-ring.ts'
 import type { PublicNode } from '../../ipfs/public/public-node.ts'
@@ -42,6 +46,7 @@ export interface SharingComponents {
   readonly file: ConfigFile
   /** Whether the peer serves HTTP APIs. If false, it runs no gateway either. */
   readonly hasApis: boolean
+  readonly onSent?: OnSent | undefined
 }
 
 export interface Sharing extends Feature {
@@ -89,15 +94,20 @@ function tracking (
 }
 
 export async function openSharing (components: SharingComponents): Promise<Sharing> {
-  const { peer, list, members, upload, publicNode, store, logger, config, file, hasApis } = components
-  const { self, connector, consensus, freshness, clock } = peer.context
+  const { peer, list, members, upload, publicNode, store, logger, config, file, hasApis, onSent } = components
+  const { self, connector, consensus, freshness, clock, withdrawals: { records } } = peer.context
+  const isBlocked = (pin: Pin): boolean => isSuspended(records, ownerOfPin(pin))
   const log = logger.forComponent('gateway')
   const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
   const { network } = listeners()
   const content = new PublicContent(
-    { self, pinset: consensus.log.pinset, connector, store, clock, log },
+    { self, pinset: consensus.log.pinset, connector, store, clock, log, isBlocked },
     servesAll({ network, gateway: config().gateway }) ? 'all' : 'shared'
   )
+  records.listen((target) => {
+    const owner = ownerOfSuspension(target)
+    if (owner !== undefined) content.reconsider(prefixOfOwner(owner))
+  })
   const tracker = tracking(peer, content, network !== undefined)
   const exposure = new Exposure({ content, connector, members, store, clock })
   const links = new PrivateLinks({
@@ -119,7 +129,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const refusesProbe = (): boolean => announcing?.gatewayAddress?.decide().omission !== undefined
       const names = { resolveName, resolveOwn: ipns.resolveOwn }
       return gatewayServer(
-        { ...names, content, isSyncing, refusesProbe, links, connector, members, upload, clock, log, logger },
+        { ...names, content, isSyncing, refusesProbe, links, connector, members, upload, clock, log, logger, onSent },
         () => config().gateway ?? initial
       )
     },
@@ -143,7 +153,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
   }
   const info: TabHost['info'] = async (host) => await sharingInfo(config(), state, host)
   const gatewayUrl = (host: string | null): string => linkBase(config(), gateway.addresses(), host)
-  const service = serverLinks({ links, exposure, log: consensus.log, freshness, clock, gatewayUrl })
+  const service = serverLinks({ links, exposure, log: consensus.log, freshness, clock, gatewayUrl, isBlocked })
   let tabHost: TabHost | undefined
   const servingTabs: Startable = {
     start: async () => void (tabHost = { peer, list, info, links: service }),

@@ -1,6 +1,7 @@
 /** `publishFolder`, which `pinswarm publish` calls. */
 import { explainUnsupported } from '../../client/send-version.ts'
 import { besideSync } from '../record/synced-names.ts'
+import { requireWithinAccount } from '../send/account-check.ts'
 import { type OpenFolder, openFolder, subjectOf } from '../send/open-folder.ts'
 import {
   type PlannedPublish,
@@ -68,6 +69,7 @@ export async function publishFolder (
       const plan = await planPublish(context, folder, before.isReadable ? before.state : undefined)
       await events?.onPreview(folder, plan)
       if (plan.decisions.length === 0) await requireAcceptable(folder, plan)
+      await requireWithinAccount(context, folder, plan)
       return { ...resultOf(plan), version: before.state?.current, changed: false }
     }
     const { plan, version, changed } = await sendFolder(context, folder, { ...events, decide }).catch(

@@ -22,6 +22,7 @@ import { findName, type SendOptions } from '../../client/send-version.ts'
 import { rootOf } from '../../client/versions.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { RecordStore } from '../record/store.ts'
+import { requireWithinAccount } from './account-check.ts'
 import { rereadDays } from './file-cache.ts'
 import { requireHoldable } from './files-in-use.ts'
 import type { FolderEncryption } from './folder-encryption.ts'
@@ -182,6 +183,7 @@ async function apply (
     { isReadable, options, store, record, local, content, encryption: { nameCipher } = {} },
     { state, rescue, edit }
   ] = [folder, plan]
+  await requireWithinAccount(context, folder, plan)
   if (state !== undefined && rescue !== undefined) {
     // A publish that the server will refuse must not leave a pin behind.
     await requireAcceptable(folder, plan)

@@ -78,6 +78,10 @@ export async function uploadAll (
   return { ...result, ...outcomeOf(folder, inUse, [...folder.listing.keys()]) }
 }
 
+/** Returns the local paths that an edit sends, with their folders. */
+export const selectionOf = ({ uploads }: Pick<PlannedEdit, 'uploads'>): ReadonlySet<string> =>
+  new Set(uploads.keys().flatMap((path) => [path, ...parentsOf(path)]))
+
 /** Sends an edit. Returns undefined for a single file that an upload token must send again, because it cannot name a CID. */
 export async function uploadEdit (
   context: ClientContext,
@@ -86,7 +90,7 @@ export async function uploadEdit (
   request: SendOptions
 ): Promise<UploadResult | undefined> {
   const [{ name, content, local, planOptions }, inUse] = [folder, new FilesInUse(folder, context.signal)]
-  const selection = new Set(uploads.keys().flatMap((path) => [path, ...parentsOf(path)]))
+  const selection = selectionOf({ uploads })
   const uploaded = uploads.size === 0 ? { files: 0, bytes: 0 } : await content.totals({ selection })
   const [options, { ciphertexts }] = [{ ...request, size: content.storedSize(uploaded) }, await local.hash()]
   const placement = {

@@ -8,7 +8,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { lookup } from 'node:dns/promises'
 import { isIPv6 } from 'node:net'
 import { Semaphore } from '../../../src/base/async/semaphore.ts'
-import { raceSignal } from '../../../src/base/async/signals.ts'
+import { onAbort, raceSignal } from '../../../src/base/async/signals.ts'
 import { replacing } from '../../../src/base/collections/override-methods.ts'
 import { hiddenBy, isLocal, isNamed, isRelayed } from '../../../src/network/transport/addresses.ts'
 import { isDnsaddr, resolveNames } from '../../../src/network/transport/dial/dns-addresses.ts'
@@ -87,6 +87,8 @@ async function isPublicName (name: string, signal: AbortSignal): Promise<boolean
 export interface AddressGuard {
   /** Returns true if the node may try an address. Resolves no names. */
   readonly allows: (address: Multiaddr) => boolean
+  /** Treats addresses like configured ones until the signal aborts. */
+  readonly trust: (addresses: readonly Multiaddr[], signal: AbortSignal) => void
   /** Resolves only the configured `/dnsaddr` names. Other names are dropped, and `dialNode` resolves them on demand. */
   readonly dnsaddr: MultiaddrResolver
   /** Wraps a transport factory, so that the transport refuses to dial a DNS name that resolves to a private address. */
@@ -95,9 +97,16 @@ export interface AddressGuard {
 
 /** Creates a guard that allows public addresses and the `configured` ones. */
 export function addressGuard (configured: readonly Multiaddr[]): AddressGuard {
-  const trusted = new Set(configured.map((address) => firstHop(address).toString()))
-  const isTrusted = (address: Multiaddr): boolean => trusted.has(firstHop(address).toString())
+  const hopsOf = (addresses: readonly Multiaddr[]) => new Set(addresses.map((address) => firstHop(address).toString()))
+  const trusted = new Set([hopsOf(configured)])
+  const isTrusted = (address: Multiaddr): boolean =>
+    trusted.values().some((hops) => hops.has(firstHop(address).toString()))
   return {
+    trust: (addresses, signal) => {
+      const hops = hopsOf(addresses)
+      if (hops.size > 0) trusted.add(hops)
+      onAbort(signal, () => void trusted.delete(hops))
+    },
     allows: (address) => {
       if (isTrusted(address)) return true
       const has = (protocol: string): boolean => firstHop(address).getComponents().some(({ name }) => name === protocol)

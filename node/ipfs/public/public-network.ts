@@ -26,6 +26,15 @@ export interface PublicNetworkComponents extends Pick<BitswapLinkComponents, 'wr
   readonly logger: ComponentLogger
 }
 
+export interface PublicNetwork extends ContentNetwork {
+  /** Returns the means for a session on the public network alone. It asks `likely` first, and only peers that pass `only`. */
+  readonly sessionComponents: (
+    root: CID,
+    likely: readonly PeerId[],
+    only: (peer: string) => boolean
+  ) => SessionComponents
+}
+
 interface OpenSession {
   readonly session: Session
   readonly stopped: AbortController
@@ -59,7 +68,7 @@ const remedy = (cid: CID): string =>
 
 export async function publicNetwork (
   { node, cluster, blocks, logger, wrapStream }: PublicNetworkComponents
-): Promise<ContentNetwork> {
+): Promise<PublicNetwork> {
   const { libp2p, http, routers, settings: { fallbackGateways: gateways, fetch: scope } } = node
   const log = logger.forComponent('ipfs-network')
   const link = await bitswapLink(libp2p, { logger, blocks, wrapStream })
@@ -134,6 +143,10 @@ export async function publicNetwork (
 
   return {
     fetch,
+    sessionComponents: (root, likely, only) => ({
+      ...componentsFor(root),
+      want: async (cid, from, signal) => await link.get(cid, { from: [...likely, ...from], only, signal })
+    }),
     id: async () => ({ id: libp2p.peerId, addresses: libp2p.getMultiaddrs(), error: '' }),
     connect: async (addresses) => await cluster.connect(addresses),
     peers: () => link.peers(),

@@ -59,6 +59,7 @@ export interface PublicNode {
   /** The running node. It dials public addresses only, apart from the configured ones. */
   readonly libp2p: PublicLibp2p
   readonly settings: HeliaConfig
+  readonly guard: Pick<AddressGuard, 'trust'>
   readonly http: HttpClient
   readonly routers: readonly Router[]
   /** Remembers nodes through which the DHT may be joined if the bootstrappers are gone. */
@@ -211,5 +212,5 @@ export async function openPublicNode (
     clearLeftoverTimers(libp2p)
   }
   let stopping: Promise<void> | undefined
-  return { libp2p, settings, http, routers, suggest, stop: async () => await (stopping ??= stop()) }
+  return { libp2p, settings, guard, http, routers, suggest, stop: async () => await (stopping ??= stop()) }
 }

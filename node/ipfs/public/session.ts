@@ -81,6 +81,12 @@ export class Session {
     await Promise.all(this.#tasks)
   }
 
+  /** Dials these providers, and makes requests at once, instead of waiting for the cluster first. */
+  begin (providers: readonly Provider[]): void {
+    this.#isOpen = true
+    for (const provider of providers) this.#add(provider)
+  }
+
   /** Waits until a provider delivers the block or the signal aborts. */
   async fetch (cid: CID, signal: AbortSignal): Promise<Uint8Array> {
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()

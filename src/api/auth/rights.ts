@@ -78,7 +78,7 @@ function whyNotWithToken (grant: Grant, { scopes, uploadScopes }: Requirements):
   const needed = isUploadToken(grant) ? uploadScopes : scopes
   if (needed === undefined) {
     const prefix = uploadPrefix(grant)
-    return `an upload token cannot use this route or read by CID. It can publish, list ("name ls") and read the names below "${prefix}"`
+    return `an upload token cannot use this route. It can publish, list ("name ls") and read the names below "${prefix}"`
   }
   const missing = needed.filter((scope) => !hasScope(grant, scope))
   return missing.length > 0 ? `this token lacks the scope ${missing.join(', ')}` : undefined

@@ -8,7 +8,7 @@ import { formatGoTime, parseGoTime } from '../../base/encoding/go/time.ts'
 import { withChecksum, withoutChecksum } from '../../base/encoding/json-checksum.ts'
 import { DecodeError } from '../../base/errors.ts'
 import { minVersionBytes } from '../../content/versions/names.ts'
-import { usersPrefix } from '../../content/versions/syntax.ts'
+import { ownerPattern, prefixOfOwner } from '../../content/versions/syntax.ts'
 import type { Scope } from './scopes.ts'
 import { isScope, isUploadToken, scopes } from './scopes.ts'
 
@@ -21,7 +21,7 @@ export interface Grant {
   readonly namePrefix?: string | undefined
   /** Maximum number of pins that the owner may have. @default unlimited */
   readonly maxPins?: number | undefined
-  /** The quota of an upload token, in bytes. Other tokens have none. */
+  /** The quota of an upload token in bytes, unless its account has one. Other tokens have none. */
   readonly maxBytes?: number | undefined
   /** Whether an upload token can publish only encrypted versions. @default false */
   readonly requiresEncryption?: boolean | undefined
@@ -58,7 +58,7 @@ export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
 export const uploadQuota = (grant: Grant) => ({ prefix: uploadPrefix(grant), maxBytes: grant.maxBytes ?? 0 })
 
 /** Returns the prefix of all names that an upload token can use. */
-export const uploadPrefix = ({ owner }: Grant): string => `${usersPrefix}${owner}/`
+export const uploadPrefix = ({ owner }: Grant): string => prefixOfOwner(owner)
 
 /** Returns the reason why no token can have these permissions, or undefined if they are valid. */
 export function grantProblem (grant: Grant): string | undefined {
@@ -70,8 +70,7 @@ export function grantProblem (grant: Grant): string | undefined {
       ? undefined
       : 'the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -'
   }
-  // The owner becomes part of each name, so two owners must not differ only in case or in Unicode form.
-  if (!/^[a-z0-9_-]{1,64}$/.test(owner)) {
+  if (!ownerPattern.test(owner)) {
     return 'the name of an upload token must be 1 to 64 characters long, using only a-z, 0-9, _ and -'
   }
   if (grant.scopes.some((scope) => scope !== 'publish' && scope !== 'share')) {

@@ -2,10 +2,10 @@
  * Wraps `Names` for an upload token. Such a token can use only its owner's names, and can publish only content that it
  * uploads or that the name already has, with the default settings.
  */
+import type { AbortOptions } from '../../base/component.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
-import type { AddEntry } from '../../content/adder/adder.ts'
 import { editRefused } from '../../content/adder/folder-edit.ts'
-import { looksHidden, paddedBytes, tagBytes } from '../../content/encryption/hidden-names.ts'
+import { UnshareableError } from '../../content/sites/unshareable.ts'
 import {
   HeadsChangedError,
   type NameHeads,
@@ -20,52 +20,28 @@ import { badRequest, forbidden } from '../errors.ts'
 import { requireSharing } from './sharing.ts'
 import { type Grant, ownerKey, uploadPrefix, uploadQuota } from './tokens.ts'
 
-const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
-
-const shortestPlain = ({ length }: string): number => Math.floor(length * 5 / 8) - tagBytes - paddedBytes + 1
-
-/** Returns a function that counts paths, and throws if there are too many, or if one is too long or too deep. */
-function pathLimit (subject: string): (path: string) => void {
-  let count = 0
-  return (path) => {
-    if (++count > maxEntries) throw forbidden(`${subject} can have at most ${maxEntries} files and folders. Split it`)
-    // An encrypted segment is longer than the text that it stands for.
-    const length = path.split('/').reduce(
-      (sum, part) => sum + 1 + (looksHidden(part) ? shortestPlain(part) : part.length),
-      -1
-    )
-    if (length > maxPathLength || path.split('/').length > maxDepth) {
-      throw forbidden(`a path in ${subject} can have at most ${maxPathLength} characters and ${maxDepth} levels`)
-    }
-  }
+/** Refuses a CID or a path, with which a token could copy the content of others, unless the name has that content now. */
+async function ownSource (
+  names: Names,
+  name: string,
+  source: NameSource,
+  { signal }: AbortOptions
+): Promise<NameSource> {
+  if (source.kind !== 'path') return source
+  const { cid, content } = (await names.get(name, { signal }))?.current ?? {}
+  if (source.path.replace(/^\/ipfs\//, '') === content) return { kind: 'path', path: `/ipfs/${cid}/content` }
+  throw forbidden('an upload token cannot publish a CID or a path. Upload the content')
 }
 
-/**
- * Limits the entries of an upload as they arrive. The quota does not bound them, because the folder structure stays in
- * memory and counts against the quota only when the upload ends.
- */
-async function* boundedEntries (entries: AsyncIterable<AddEntry> | Iterable<AddEntry>): AsyncGenerator<AddEntry> {
-  const check = pathLimit('an upload')
-  for await (const entry of entries) {
-    check(entry.path)
-    yield entry
-  }
-}
-
-/** Limits the size of a request. Refuses a CID or a path, with which a token could copy the content of others. */
-function bounded (source: NameSource): NameSource {
-  if (source.kind === 'path') throw forbidden('an upload token cannot publish a CID or a path. Upload the content')
-  const entries = boundedEntries(source.entries)
-  if (source.kind !== 'edit') return { kind: source.kind, entries }
-  const { remove = [], move = [], restore = [] } = source
-  for (
-    const paths of [remove, move.map(({ from }) => from), move.map(({ to }) => to), restore.map(({ path }) => path)]
-  ) {
-    const check = pathLimit('an edit')
-    for (const path of paths) check(path)
-  }
-  return { kind: 'edit', entries, remove, move, restore }
-}
+/** Returns the options with which every version of an upload token is published. */
+export const uploadRestrictions = (grant: Grant) => ({
+  requiresEncryption: grant.requiresEncryption,
+  keep: 1,
+  // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an ordinary token
+  // with the same owner. The two cannot collide, because a token's owner never contains a slash.
+  metadata: { [ownerKey]: uploadPrefix(grant).slice(0, -1), [writerKey]: grant.owner },
+  quota: uploadQuota(grant)
+})
 
 function requireDefaults (options: PublishOptions): void {
   const { keep = 1, keepFor, keepDaily, keepMonthly, hidden = [], replicationFactorMin, replicationFactorMax } = options
@@ -123,7 +99,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
       requireDefaults(options)
       const result = await names.publish(
         name,
-        bounded(source),
+        await ownSource(names, name, source, options),
         {
           signal,
           share,
@@ -142,16 +118,12 @@ export function uploadNames (names: Names, grant: Grant): Names {
           changeRecipients: options.changeRecipients,
           nameKey: options.nameKey,
           replacesNameKey: options.replacesNameKey,
-          requiresEncryption: grant.requiresEncryption,
-          keep: 1,
-          // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an
-          // ordinary token with the same owner. The two cannot collide, because a token's owner never contains a slash.
-          metadata: { [ownerKey]: prefix.slice(0, -1), [writerKey]: grant.owner },
-          onPath: pathLimit('a folder'),
-          quota: uploadQuota(grant)
+          ...uploadRestrictions(grant)
         }
       ).catch((cause: unknown) => {
         if (cause instanceof HeadsChangedError) throw new HeadsChangedError(cause.heads.map(withoutWriter))
+        // The message of its own error code is hidden from upload tokens.
+        if (cause instanceof UnshareableError) throw forbidden(cause.message)
         if (share !== true || errorCodeOf(cause) !== 'edit_refused') throw cause
         // The cause can describe the server's contact with the others.
         throw editRefused('this edit of a shared name cannot be made now. Check its paths, or upload the whole folder')

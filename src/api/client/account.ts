@@ -16,10 +16,14 @@ export interface Account {
   readonly prefix: string
   readonly names: number
   readonly versions: number
-  /** The bytes that count against the quota. Each version counts at its full size, and as at least 64 KiB. */
+  /** The bytes that count against the quota. A later version counts only its difference, and at least 64 KiB. */
   readonly bytes: number
-  /** The quota of this token. */
+  /** The quota of the account, or else that of this token. */
   readonly maxBytes: number
+  /** The maximum number of files and folders in one version. Servers up to 0.7.0 omit it, and allow 1,000. */
+  readonly maxEntries?: number | undefined
+  /** True if the operator has suspended the account, so that it can only read and remove its files. */
+  readonly suspended?: boolean | undefined
   /** True if this token can publish only encrypted versions. */
   readonly requiresEncryption?: boolean | undefined
   /** The uploads to this server since midnight UTC, including failed ones. `resetsAt` is in Unix ms. */

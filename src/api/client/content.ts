@@ -20,6 +20,13 @@ export interface ContentOptions extends AbortOptions {
   readonly details?: boolean | undefined
 }
 
+export interface RangeOptions extends ContentOptions {
+  /** The position in bytes at which to start reading a file. @default 0 */
+  readonly offset?: bigint | number | undefined
+  /** The maximum number of bytes to read, which must be at least 1. @default the rest of the file */
+  readonly length?: bigint | number | undefined
+}
+
 export interface DirectoryEntry {
   /**
    * The entry's name as a single path segment. It is never empty, `.` or `..`, and contains no slash. A byte that is

@@ -23,7 +23,7 @@ import { commentType, sentEvents } from '../http/sse.ts'
 import { statusLineType } from '../http/stream.ts'
 import type { RaftJson } from '../json/raft.ts'
 import { type AddInput, entriesOf } from './add-input.ts'
-import type { ContentOptions } from './content.ts'
+import type { RangeOptions } from './content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './editing.ts'
 import { editingCalls, sinceOf } from './editing.ts'
 import { named } from './named.ts'
@@ -369,12 +369,18 @@ export class JsonClient {
   /** Requests the content at `<cid>[/path]` or `/ipfs/<cid>[/path]`. */
   async content (
     target: Identifier,
-    options: ContentOptions & { readonly offset?: bigint | number | undefined } = {}
+    options: RangeOptions = {}
   ): Promise<ClientResponse> {
-    const { offset, timeout, details, signal } = options
+    const { offset, length, timeout, details, signal } = options
     const query = new URLSearchParams(timeout === undefined ? {} : { timeout: `${Math.ceil(timeout)}ms` })
     if (details === true) query.set('details', 'true')
-    const headers = { Accept: statusLineType, ...offset === undefined ? {} : { Range: `bytes=${offset}-` } }
+    // A server would ignore the invalid range, and send the whole file.
+    if (length !== undefined && length < 1) throw new RangeError('length must be at least 1')
+    const last = length === undefined ? '' : BigInt(offset ?? 0) + BigInt(length) - 1n
+    const headers = {
+      Accept: statusLineType,
+      ...(offset ?? length) !== undefined && { Range: `bytes=${offset ?? 0}-${last}` }
+    }
     return await this.requestBytes('GET', escapedPath(contentPath(target)), { signal, headers, query })
   }
 }

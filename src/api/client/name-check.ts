@@ -25,7 +25,7 @@ export async function checkedSource (
   { recipientsHash, changeRecipients, nameKey, replacesNameKey, share, signal }: PublishOptions
 ): Promise<NameSource<UploadEntries>> {
   if (source.kind === 'path') return source
-  const { kind } = source
+  const kind = source.kind === 'car' ? 'file' : source.kind
   const routes = clientOf(namesApi, client, { signal })
   const query = {
     upload: kind,

@@ -67,7 +67,7 @@ const listOfPaths = (edit: Extract<NameSource<UploadEntries>, { readonly kind: '
  */
 function partsOf (source: Exclude<NameSource<UploadEntries>, { readonly kind: 'path' }>): UploadEntries {
   const { entries } = source
-  if (source.kind === 'file') return entries
+  if (source.kind === 'file' || source.kind === 'car') return entries
   const first: UploadEntry = source.kind === 'edit'
     ? { kind: 'file', path: '', content: bytesOfName(listOfPaths(source)) }
     : { kind: 'directory', path: '' }

@@ -12,8 +12,10 @@ export const accountApi = define({
       prefix: text.about('the start of all names that the token can use'),
       names: integer,
       versions: integer,
-      bytes: int64.about('the bytes that count against the quota. Each version counts at its full size'),
-      maxBytes: int64.about('the quota of this token'),
+      bytes: int64.about('the bytes that count against the quota. A later version counts only its difference'),
+      maxBytes: int64.about('the quota of the account, or else that of this token'),
+      maxEntries: optional(integer).about('the maximum number of files and folders in one version'),
+      suspended: optional(boolean).about('true if the account can only read and remove its files'),
       requiresEncryption: optional(boolean).about('true if this token can publish only encrypted versions'),
       today: struct({
         uploads: integer,

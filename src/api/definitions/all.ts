@@ -75,6 +75,8 @@ export const allRoutes = {
 export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonly Scope[] } = {
   account: ['publish'],
   accountFiles: ['publish'],
+  content: ['publish'],
+  contentHead: ['publish'],
   names: ['publish'],
   nameGet: ['publish'],
   nameContent: ['publish'],
@@ -85,7 +87,9 @@ export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonl
   nameRemove: ['publish'],
   nameUnshare: ['publish'],
   rewardsEnabled: ['publish'],
+  sharing: ['publish', 'share'],
   links: ['publish', 'share'],
   linkCreate: ['publish', 'share'],
-  linkRevoke: ['publish', 'share']
+  linkRevoke: ['publish', 'share'],
+  sharedParents: ['publish', 'share']
 }

@@ -54,7 +54,7 @@ export const linksApi = define({
     response: struct({
       ...linkFields,
       urlPath: text.about('the link without the address of a gateway. It contains the token, and is not stored'),
-      url: optional(text).about('the whole link. Omitted for upload tokens, and if the server has no gateway'),
+      url: optional(text).about('the whole link. Omitted if the server has no gateway'),
       unconfirmed,
       unchecked,
       hidden: optional(struct({

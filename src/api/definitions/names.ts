@@ -23,7 +23,7 @@ const listParameter = (separator: string) =>
 
 const factor = optional(whole('-1 or a whole number', /^(?:-1|\d{1,9})$/))
 
-const uploadKinds = ['folder', 'file', 'edit', 'move'] as const
+const uploadKinds = ['folder', 'file', 'edit', 'move', 'car'] as const
 /** Servers up to 0.6.0 refuse a kind with this prefix. They would ignore `recipients-hash`, and store no mark. */
 export const encryptedPrefix = 'encrypted-'
 const uploadKind = codec<typeof uploadKinds[number]>(
@@ -88,6 +88,7 @@ export const namesApi = define({
       upload: optional(uploadKind).about(
         'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request'
       ),
+      format: optional(choice(['unixfs', 'car'])).about('`car` means the same as `upload=car`, as for `/add`'),
       path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
       'max-size': optional(whole()).about('the most bytes to read from `path`. Required for `/ipns/`'),
       size: optional(whole()).about('the expected size of the upload in bytes'),
@@ -133,7 +134,7 @@ export const namesApi = define({
     returns: 'the version',
     bodyType: 'multipart/form-data',
     body:
-      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL. `move` is an edit whose first file has no name, and holds JSON such as `{"move": [{"from": "a", "to": "b/a"}], "remove": ["c"], "restore": [{"path": "d", "version": "CID"}]}`. A later file without a name takes back entries, with JSON such as `{"remove": ["a"], "keep": ["b"]}`: `a` can then be sent again, and `b` stays as the current version has it',
+      'the entries as for `/add`, with paths that are relative to the folder. `car` is one CAR file with one root and all blocks below it. In an edit, a first file without a name lists the paths to remove, separated by NUL. `move` is an edit whose first file has no name, and holds JSON such as `{"move": [{"from": "a", "to": "b/a"}], "remove": ["c"], "restore": [{"path": "d", "version": "CID"}]}`. A later file without a name takes back entries, with JSON such as `{"remove": ["a"], "keep": ["b"]}`: `a` can then be sent again, and `b` stays as the current version has it',
     failures: {
       400: 'invalid name, setting or body',
       409: 'the version was refused. With the code `heads_changed`, the field `heads` lists the actual heads',

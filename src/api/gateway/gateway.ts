@@ -10,12 +10,13 @@ import { errorText, monotonicTime } from '../../base/component.ts'
 import { concat } from '../../base/encoding/bytes.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
+import type { OnSent } from '../../features/customers/downloads.ts'
 import { statusOf } from '../errors.ts'
 import type { Compress } from '../http/content-encoding.ts'
 import type { Problem } from '../http/problem.ts'
 import { followedBy, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
-import { ApiResponse, isStream } from '../http/response.ts'
+import { ApiResponse, counted, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
 import { ContentCache } from './content-cache.ts'
 import { asksForBlocks } from './formats.ts'
@@ -37,6 +38,8 @@ export interface GatewayComponents extends RouterComponents, ReaderComponents {
   readonly isSyncing: () => boolean
   /** Compresses the small files of websites. @default the HTTP server compresses them for each request */
   readonly compress?: Compress | undefined
+  /** Receives the bytes that are sent through the names and the private links of customers. */
+  readonly onSent?: OnSent | undefined
   /** Called when a block has been dropped for lack of memory, so that the platform can reclaim its memory soon. */
   readonly onBlockDropped?: (() => void) | undefined
 }
@@ -192,7 +195,7 @@ export class Gateway implements Api {
       visit,
       { cache, buffer: (origins) => new RequestBlocks(this.#memory, origins, running, signal) }
     )
-    return await serveMount({
+    const response = await serveMount({
       ...visit,
       mount,
       read,
@@ -200,5 +203,9 @@ export class Gateway implements Api {
       compression: request.method === 'GET' && mount.prefixLength === 0 ? this.#compression : undefined,
       admitWalk: () => this.#limits.admitWalk(running)
     })
+    const [{ onSent }, { customer: { owner, kind } = {} }] = [this.#components, mount]
+    if (onSent === undefined || owner === undefined || kind === undefined || request.method !== 'GET') return response
+    const { status, headers, body } = response
+    return new ApiResponse({ status, headers, body: counted(body, (bytes) => onSent(owner, kind, bytes)) })
   }
 }

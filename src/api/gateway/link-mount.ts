@@ -1,4 +1,5 @@
 /** Serves a private link, at `/s/TOKEN`. */
+import { ownerOfPin } from '../../cluster/withdrawals/suspensions.ts'
 import type { PrivateLinks } from '../../features/sharing/private-links/private-links.ts'
 import { titleOf } from '../../features/sharing/titles.ts'
 import type { ApiResponse } from '../http/response.ts'
@@ -28,6 +29,7 @@ export async function linkMount (
     expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
     prefixLength: 2,
     access,
+    customer: { owner: ownerOfPin(opened.pin), kind: 'link' },
     cacheControl: 'private, no-store',
     headers: [['X-Robots-Tag', 'noindex, nofollow']]
   }

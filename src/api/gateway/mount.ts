@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { plainCid } from '../../base/encoding/content-name.ts'
 import { segmentsOf } from '../../content/sites/redirects.ts'
+import type { DownloadKind } from '../../features/customers/downloads.ts'
 import type { Access } from '../../features/sharing/public-content.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
@@ -47,6 +48,8 @@ export interface Mount {
    * from `root` to `base`.
    */
   readonly ipfsPath?: string
+  /** The customer for whom the sent bytes count. A request by CID counts for nobody. */
+  readonly customer?: { readonly owner: string | undefined, readonly kind: DownloadKind }
   /** Additional response headers. */
   readonly headers?: HeaderList
 }

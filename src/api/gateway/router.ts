@@ -7,7 +7,7 @@ import { isSiteHost, mayBeSite } from '../../config/host-names.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { parsePath } from '../../content/ipfs/dag/resolve.ts'
 import { withQuery } from '../../content/sites/redirects.ts'
-import { sitePrefix } from '../../content/versions/syntax.ts'
+import { ownerOfName, sitePrefix } from '../../content/versions/syntax.ts'
 import { linkSegment } from '../../features/sharing/private-links/token.ts'
 import type { Access, PublicContent, Serve } from '../../features/sharing/public-content.ts'
 import { pinWith } from '../../model/pin/pin.ts'
@@ -155,6 +155,7 @@ export class Router {
       fileName: name.startsWith(sitePrefix) ? '' : name.slice(name.lastIndexOf('/') + 1),
       prefixLength,
       access: async () => await content.renewed(version, { signal }),
+      customer: { owner: ownerOfName(name), kind: 'name' },
       cacheControl: 'no-cache',
       ipfsPath: `/ipfs/${version.content}`
     }

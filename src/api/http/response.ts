@@ -13,6 +13,20 @@ export type Body = string | Uint8Array | AsyncIterable<Uint8Array>
 export const isStream = (body: Body | undefined): body is AsyncIterable<Uint8Array> =>
   typeof body === 'object' && !(body instanceof Uint8Array)
 
+async function* countedStream (body: AsyncIterable<Uint8Array>, onSent: (bytes: number) => void) {
+  for await (const chunk of body) {
+    onSent(chunk.length)
+    yield chunk
+  }
+}
+
+/** Returns a body that reports its bytes as the HTTP server takes them. */
+export function counted (body: Body | undefined, onSent: (bytes: number) => void): Body | undefined {
+  if (isStream(body)) return countedStream(body, onSent)
+  if (body !== undefined) onSent((typeof body === 'string' ? new TextEncoder().encode(body) : body).length)
+  return body
+}
+
 /** The subset of a web Request that routes use. A Request satisfies this interface. */
 export interface ApiRequest {
   readonly method: string

@@ -63,7 +63,7 @@ export interface ListOptions {
   readonly limit: number
   /** The filters that are passed down to the pinset query: exact name and metadata. */
   readonly conditions: PinConditions
-  /** Checks whether a pin matches the request's filters, including `status`. */
+  /** Checks whether a pin matches the request's filters other than `cid` and `status`. */
   readonly matches: (pin: PinView) => boolean
 }
 
@@ -149,8 +149,8 @@ export function listOptions (given: URLSearchParams): ListOptions {
     statuses: wanted,
     limit,
     conditions,
-    matches: ({ status, created, name, meta }) =>
-      status !== undefined && wanted.has(status) && (before === undefined || created < before)
+    matches: ({ created, name, meta }) =>
+      (before === undefined || created < before)
       && (after === undefined || created > after) && isPart?.(name, wantedName) !== false
       && meets(conditions, { name, metadata: meta })
   }

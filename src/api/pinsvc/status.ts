@@ -1,93 +1,88 @@
-/** Builds the PinStatus objects of the Pinning Service API. */
-import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
-import { asList, asObject, asText } from '../../base/encoding/go/json.ts'
-import type { StatusFilter } from '../../model/pin/status.ts'
-import { parseStatusFilter } from '../../model/pin/status.ts'
-import { entriesOf } from '../json/ids.ts'
-import { metadataOf, metadataToJson } from '../json/status.ts'
-import { createdOf } from './created.ts'
+/** Builds the PinStatus objects of the Pinning Service API, from the state that the cluster has for each file. */
+import { batches } from '../../base/async/batches.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import type { InventoryFile, InventorySource } from '../../features/repair/inventory/report.ts'
+import { doubtOf } from '../../features/repair/safety.ts'
+import { stateTexts } from '../client/account.ts'
+import { metadataToJson } from '../json/status.ts'
 
-/**
- * Maps each Pinning Service API status to the pin tracker statuses that it covers. Earlier entries take precedence if
- * peers report different statuses, so a failure on one peer makes the whole pin `failed`. `unexpectedly_unpinned`
- * counts as `queued`, because the content will be pinned again.
- */
-const trackerStatuses = {
-  failed: 'error',
-  queued: 'pin_queued,unexpectedly_unpinned',
-  pinning: 'pinning',
-  pinned: 'pinned'
-} as const
-export type Status = keyof typeof trackerStatuses
-export const statuses: readonly Status[] = Object.keys(trackerStatuses) as Status[]
-const bits: ReadonlyMap<Status, StatusFilter> = new Map(
-  statuses.map((status) => [status, parseStatusFilter(trackerStatuses[status])])
-)
+export const statuses = ['failed', 'queued', 'pinning', 'pinned'] as const
+export type Status = typeof statuses[number]
 
-/**
- * Returns the tracker status filter for finding pins that have one of the `wanted` Pinning Service API statuses. The
- * filter also matches statuses that take precedence over the wanted ones, such as `failed`. They are needed because a
- * single peer with such a status determines the status of the whole pin.
- */
-export function trackerFilter (wanted: ReadonlySet<Status>): StatusFilter {
-  const last = statuses.findLastIndex((status) => wanted.has(status))
-  return statuses.slice(0, last + 1).reduce((filter, status) => filter | (bits.get(status) ?? 0), 0)
+/** Asks the holders of some pins about their copies. */
+export type Inventory = Pick<InventorySource, 'check'>
+
+export interface Progress {
+  readonly status: Status
+  /** The reason why it is not `pinned`. */
+  readonly details?: string | undefined
 }
 
-/** A pin as the Pinning Service API reports it. If `status` is undefined, the API treats the pin as nonexistent. */
+/** A pin as the Pinning Service API reports it. */
 export interface PinView {
+  /** The request ID. */
+  readonly key: string
   readonly cid: string
   readonly name: string
   readonly created: string
-  readonly status: Status | undefined
   readonly origins: readonly string[]
   readonly meta: Readonly<Record<string, string>>
-  readonly delegates: readonly string[]
+  readonly delegates: () => readonly string[]
+  /** The progress if it is known, and otherwise the CID of the pin whose copies decide it. */
+  readonly progress: Progress | string
+  readonly info: Readonly<Record<string, string>>
 }
 
-const textsOf = (value: Json | undefined, at: string): readonly string[] =>
-  asList(value, at).map((item) => asText(item, at))
+export type CheckedView = PinView & { readonly progress: Progress }
 
-function statusOf (mask: number): Status | undefined {
-  if (mask === 0) return 'failed'
-  return statuses.find((status) => (mask & (bits.get(status) ?? 0)) !== 0)
+/**
+ * Only a safe file is `pinned`, because clients then delete their own copy. Some also remove `failed` pins, so a file
+ * fails only if it has no copy, and every holder has reported that it cannot make one.
+ */
+export function progressOf ({ state, copies, missing }: Pick<InventoryFile, 'state' | 'copies' | 'missing'>): Progress {
+  if (state === 'safe') return { status: 'pinned' }
+  const reasons = Object.values(missing)
+  const hasFailed = reasons.length > 0 && reasons.every((reason) => reason === 'error' || reason === 'full')
+  const status = copies > 0 || reasons.includes('fetching') ? 'pinning' : hasFailed ? 'failed' : 'queued'
+  return { status, details: `the content ${stateTexts[state]}` }
 }
 
-/** Converts a GlobalPinInfo in JSON form to a PinView. */
-export function viewOf (value: Json): PinView {
-  const info = asObject(value, 'status')
-  const cid = asText(info['cid'], 'cid')
-  const allocations = textsOf(info['allocations'], 'allocations')
-  let mask = 0
-  const delegates: string[] = []
-  for (const [peer, entry] of entriesOf(info['peer_map'], 'peer_map')) {
-    const short = asObject(entry, 'peer_map')
-    const word = asText(short['status'], 'status')
-    // Ignore an unreachable peer if the pin is not allocated to it.
-    if (word === 'cluster_error' && allocations.length > 0 && !allocations.includes(peer)) continue
-    mask |= parseStatusFilter(word)
-    delegates.push(...textsOf(short['ipfs_peer_addresses'], 'ipfs_peer_addresses'))
+const checkedTogether = 1000
+
+/** Yields the views with their progress. Omits a pin that has been removed, or has expired. */
+export async function* checked (
+  views: AsyncIterable<PinView> | Iterable<PinView>,
+  inventory: Inventory | undefined,
+  { signal }: AbortOptions
+): AsyncGenerator<CheckedView> {
+  const all = async function* () {
+    yield* views
   }
-  return {
-    cid,
-    delegates,
-    status: statusOf(mask),
-    name: asText(info['name'], 'name'),
-    created: createdOf(asText(info['created'], 'created'), cid),
-    origins: textsOf(info['origins'], 'origins'),
-    meta: metadataOf(info['metadata'])
+  for await (const batch of batches(all(), () => 1, checkedTogether)) {
+    const cids = batch.flatMap(({ progress }) => typeof progress === 'string' ? progress : [])
+    const check = cids.length === 0 ? undefined : await inventory?.check({ cids }, { signal })
+    const files = new Map(check?.files.map((file) => [file.cid, file]))
+    // A server that lacks changes may not know that a pin was moved or removed.
+    const isDoubtful = doubtOf(check?.caveats ?? []) !== undefined
+    for (const view of batch) {
+      const { progress } = view
+      if (typeof progress !== 'string') yield { ...view, progress }
+      else if (check === undefined) {
+        yield { ...view, progress: progressOf({ state: 'unknown', copies: 0, missing: {} }) }
+      } else {
+        const file = files.get(progress)
+        if (file) yield { ...view, progress: progressOf(isDoubtful ? { ...file, state: 'unknown' } : file) }
+      }
+    }
   }
 }
 
-const info = {
-  source: 'IPFS cluster API',
-  warning1: 'CID used for requestID. Conflicts possible',
-  warning2: 'experimental'
-}
-
-export const statusToJson = ({ cid, name, created, status, origins, meta, delegates }: PinView): JsonObject => ({
-  requestid: cid,
-  status: status ?? 'undefined',
+export const statusToJson = (
+  { key, cid, name, created, progress: { status, details }, origins, meta, delegates, info }: CheckedView
+): JsonObject => ({
+  requestid: key,
+  status,
   created,
   pin: {
     cid,
@@ -95,6 +90,6 @@ export const statusToJson = ({ cid, name, created, status, origins, meta, delega
     origins: origins.length === 0 ? undefined : origins,
     meta: metadataToJson(meta) ?? undefined
   },
-  delegates,
-  info
+  delegates: delegates(),
+  info: { ...info, status_details: details }
 })

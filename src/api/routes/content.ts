@@ -19,9 +19,12 @@ import { parseDuration } from '../../base/encoding/go/duration.ts'
 import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { parsePath, resolvePath } from '../../content/ipfs/dag/resolve.ts'
+import { versionOf } from '../../content/versions/record.ts'
 import type { ResolveOptions } from '../../model/blocks/connector.ts'
+import { isUploadToken } from '../auth/scopes.ts'
+import { type Grant, uploadPrefix } from '../auth/tokens.ts'
 import { contentApi } from '../definitions/content.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, forbidden } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { carType, contentTypeOf, directoryType, rawType, symlinkType } from '../http/media-types.ts'
 import type { Representation } from '../http/representation.ts'
@@ -184,7 +187,19 @@ export async function serveContent (path: string, context: RouteContext): Promis
   }
 }
 
-const content: Handler = async (context) => await serveContent(pathOf(context), context)
+/** Throws unless a path leads into the content of one of the token's versions. It reveals nothing about other CIDs. */
+async function requireOwnContent (path: string, grant: Grant, { cluster, request }: RouteContext): Promise<void> {
+  const { root, segments } = parsePath(path)
+  const pin = await cluster.pinGet(root, { signal: request.signal }).catch(() => undefined)
+  if (segments[0] === 'content' && pin && versionOf(pin)?.name.startsWith(uploadPrefix(grant)) === true) return
+  throw forbidden('an upload token cannot read by CID, except for its own versions, as VERSION_CID/content')
+}
+
+const content: Handler = async (context) => {
+  const [path, { grant }] = [pathOf(context), context]
+  if (grant !== undefined && isUploadToken(grant)) await requireOwnContent(path, grant, context)
+  return await serveContent(path, context)
+}
 
 export const contentRoutes: readonly RestRoute[] = [
   handle(contentApi.content, content),

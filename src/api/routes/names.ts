@@ -76,7 +76,11 @@ async function editOf (upload: AsyncIterable<AddEntry>, hasMoves: boolean): Prom
 
 const publishRoute = (namesOf: NamesOf): RestRoute =>
   handle(namesApi.namePublish, async ({ request, grant }, input, names) => {
-    const { name, path = '', upload: kind = 'folder' } = input
+    const { name, path = '', format } = input
+    if (format === 'car' && (path !== '' || input.upload === 'edit' || input.upload === 'move')) {
+      throw badRequest('format=car cannot be combined with path or an edit')
+    }
+    const kind = format === 'car' ? format : input.upload ?? 'folder'
     const upload = path === '' ? await openUpload(request) : undefined
     const headers = upload === undefined ? [] : uploadHeaders
     try {

@@ -1,6 +1,7 @@
 /** The routes that describe how shared pins are served, and which servers lack a withdrawal. */
 import type { AbortOptions } from '../../base/component.ts'
 import type { UnreachedServer } from '../../features/editing/unreached.ts'
+import { isUploadToken } from '../auth/scopes.ts'
 import type { SharingInfo } from '../definitions/sharing.ts'
 import { sharingApi } from '../definitions/sharing.ts'
 import { handle } from './handle.ts'
@@ -10,7 +11,13 @@ import type { RestRoute } from './route.ts'
 export const sharingRoutes = (
   info: (host: string | null, options: AbortOptions) => Promise<SharingInfo>
 ): readonly RestRoute[] => [
-  handle(sharingApi.sharing, async ({ request }) => await info(request.headers.get('host'), { signal: request.signal }))
+  handle(sharingApi.sharing, async ({ request, grant }) => {
+    const all = await info(request.headers.get('host'), { signal: request.signal })
+    if (!isUploadToken(grant)) return all
+    // The other fields name the operator's sites and addresses.
+    const { url, serves_all, public_network, kubo, private_links, link_search } = all
+    return { url, serves_all, public_network, kubo, private_links, link_search }
+  })
 ]
 
 export const unreachedRoutes = (

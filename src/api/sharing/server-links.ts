@@ -8,6 +8,7 @@ import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { sharingRefusal } from '../../content/versions/recipients.ts'
 import { versionOf } from '../../content/versions/record.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
+import { suspended } from '../../features/publishing/quota-errors.ts'
 import type { Exposure, PinnedContent } from '../../features/sharing/exposure.ts'
 import type { PrivateLinks } from '../../features/sharing/private-links/private-links.ts'
 import { type Link, maxLabel, maxPath } from '../../features/sharing/private-links/records.ts'
@@ -31,6 +32,8 @@ export interface LinksHost {
   /** @internal */
   readonly freshness: Freshness
   readonly clock: Clock
+  /** Returns true if a pin belongs to a suspended account. */
+  readonly isBlocked?: ((pin: Pin) => boolean) | undefined
   /** Returns the gateway's address for a caller who reaches this server under `host`, or an empty string. */
   readonly gatewayUrl: (host: string | null) => string
 }
@@ -51,7 +54,9 @@ const serverNames = (names: readonly string[], grant: Grant | undefined): readon
 
 const invalid = (message: string): Error => new CodedError(message, { errorCode: 'invalid_request' })
 
-export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUrl }: LinksHost): LinkService {
+export function serverLinks (
+  { links, exposure, log, freshness, clock, gatewayUrl, isBlocked }: LinksHost
+): LinkService {
   const infoOf = (id: string, link: Link, { name }: Pin, grant: Grant | undefined): LinkInfo => ({
     ...link,
     creator: isUploadToken(grant) ? undefined : link.creator,
@@ -114,6 +119,7 @@ export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUr
       const pin = await log.pinset.get(cidParameter(cid), { signal })
       if (pin === undefined || !pin.name.startsWith(visiblePrefix(grant))) throw new PinNotFoundError()
       checkNamePrefix(grant, pin.name)
+      if (isBlocked?.(pin) === true) throw suspended()
       if (pin.type !== 'pin' && pin.type !== 'meta-pin') {
         throw invalid('this is a shard. Share the whole file instead')
       }
@@ -147,7 +153,7 @@ export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUr
         : await create()
       const info = infoOf(id, link, pin, grant)
       const urlPath = `/${linkSegment}/${token}${fileNameQuery(info)}`
-      const gateway = isUploadToken(grant) ? '' : gatewayUrl(caller.host ?? null)
+      const gateway = gatewayUrl(caller.host ?? null)
       const url = gateway === '' ? undefined : gateway + urlPath
       return { ...info, kubo, unconfirmed: serverNames(unconfirmed, grant), unchecked, urlPath, url, hidden }
     },
@@ -164,13 +170,14 @@ export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUr
     },
 
     parents: async ({ targets, links: withLinks }, caller) => {
-      const { signal } = caller
+      const [{ signal, grant }, prefix] = [caller, visiblePrefix(caller.grant)]
       await catchUp('withdraw', caller)
       const found: Array<{ readonly target: number, readonly content: CID, readonly pin: Pin | undefined }> = []
       const missing: number[] = []
       for (const [target, { cid, path = '' }] of targets.entries()) {
         const pin = await log.pinset.get(cidParameter(cid), { signal })
-        if (pin === undefined && path !== '') throw new PinNotFoundError()
+        const isHidden = isUploadToken(grant) && pin?.name.startsWith(prefix) !== true
+        if (isHidden || (pin === undefined && path !== '')) throw new PinNotFoundError()
         const content = pin === undefined ? cidParameter(cid) : (await exposure.resolve(pin, path, { signal })).content
         if (content === undefined) missing.push(target)
         else found.push({ target, content, pin })
@@ -178,7 +185,7 @@ export function serverLinks ({ links, exposure, log, freshness, clock, gatewayUr
       const { pins, unchecked } = await exposure.sharedParents(found.map(({ content }) => content), { signal })
       const parents = found.flatMap(({ target }, at) => {
         const pin = pins[at]
-        return pin === undefined ? [] : { target, cid: pin.cid.toString(), name: pin.name }
+        return pin?.name.startsWith(prefix) !== true ? [] : { target, cid: pin.cid.toString(), name: pin.name }
       })
       const pinned = found.flatMap(({ pin, ...rest }) => pin === undefined ? [] : { ...rest, pin })
       return { parents, missing, unchecked, ...withLinks === true && await searchLinks(pinned, caller) }

@@ -89,6 +89,11 @@ export const heliaSchema = schema({
     ...publicSetting,
     check: each(/\/p2p\/[^/]+$/, 'an address that ends in /p2p/<peer ID>')
   }),
+  /**
+   * The private addresses that the node dials if a [customer's pin](../customers.md#accept-pins-from-ipfs-pin-remote) names them in `origins`: exact
+   * addresses, or ranges such as `/ip4/192.168.0.0/ipcidr/16`.
+   */
+  privateOrigins: field(stringsOfMultiaddrs, [], publicSetting),
   /** The HTTP routers that are asked for providers, in addition to the DHT. */
   delegatedRouters: field(textList, ['https://delegated-ipfs.dev', 'https://cid.contact'], {
     ...publicSetting,

@@ -33,12 +33,19 @@ export class FolderEdit {
    * edited folder like any subfolder.
    */
   readonly #top: Folder
+  readonly #base: StoredEntry | undefined
   /** The entries of the base folder that this edit has removed, by their path. */
   readonly #removed = new Map<string, Linked>()
+  /** The entries of the base that this edit has come across, but has not opened, with their paths in the base. */
+  readonly #unopened = new Map<Linked, string>()
+  /** The number of entries in the folders of the base that this edit has opened. */
+  #listed = 0
 
   /** Starts an edit of `base`, or of an empty folder if `base` is omitted. */
   constructor (base?: StoredEntry) {
     this.#top = new Map<string, Linked | Folder>([['', base ?? new Map()]])
+    this.#base = base
+    if (base !== undefined) this.#unopened.set(base, '')
   }
 
   /** Removes a file or a folder. Throws if it does not exist. */
@@ -136,14 +143,50 @@ export class FolderEdit {
     }
   }
 
-  /** Calls `visit` with every path of the edited folder, parents first. This reads the unchanged folders too. */
-  async visitAll (visit: (path: string) => void, folder = this.#top, parent = ''): Promise<void> {
-    for (const [name, entry] of folder) {
-      const path = pathBelow(parent, name)
-      visit(path)
-      const below = entry instanceof Map ? entry : await this.#read(entry)
-      if (below !== undefined) await this.visitAll(visit, below, path)
+  /** Returns true if an entry of the base is still at its path, and has not been opened. */
+  isUntouched (path: string, entry: Linked): boolean {
+    return this.#unopened.get(entry) === path
+  }
+
+  /**
+   * Returns by how many files and folders the edit has grown the base. Calls `visit` with the paths that are new, or may
+   * have become longer, parents first. Of the base, it reads only the folders that were removed or moved.
+   */
+  async growth (visit: (path: string) => void): Promise<number> {
+    const removed = new Set(this.#unopened.keys())
+    let count = -this.#listed - 1
+    const walk = async (folder: Folder, parent: string): Promise<void> => {
+      for (const [name, entry] of folder) {
+        const [path, before] = [pathBelow(parent, name), entry instanceof Map ? undefined : this.#unopened.get(entry)]
+        count++
+        if (before !== path) visit(path)
+        if (entry instanceof Map) await walk(entry, path)
+        else if (before === undefined) count += await this.#countBelow(entry, path, visit)
+        else {
+          removed.delete(entry)
+          const isLonger = path.length > before.length || path.split('/').length > before.split('/').length
+          if (isLonger) await this.#countBelow(entry, path, visit)
+        }
+      }
     }
+    await walk(this.#top, '')
+    for (const entry of removed) count -= await this.#countBelow(entry)
+    return count
+  }
+
+  /** Returns the number of files and folders in the base, which reads all of them. */
+  async countBase (): Promise<number> {
+    return this.#base === undefined ? 0 : await this.#countBelow(this.#base)
+  }
+
+  /** Returns the number of files and folders below a stored entry, and calls `visit` with their paths. */
+  async #countBelow (entry: Linked, path = '', visit?: (path: string) => void): Promise<number> {
+    let count = 0
+    for (const [name, below] of await this.#read(entry) ?? []) {
+      visit?.(pathBelow(path, name))
+      count += 1 + (below instanceof Map ? 0 : await this.#countBelow(below, pathBelow(path, name), visit))
+    }
+    return count
   }
 
   /** Returns the entries of the folder at a path. Creates the folder if it does not exist. */
@@ -155,10 +198,19 @@ export class FolderEdit {
       if (opened === undefined) {
         throw editRefused(`${depth === 0 ? 'the content' : quoted(segments.slice(0, depth))} is not a folder`)
       }
+      if (!(found instanceof Map)) this.#noteOpened(found, opened)
       folder.set(name, opened)
       folder = opened
     }
     return folder
+  }
+
+  #noteOpened (stored: Linked, entries: Folder): void {
+    const path = this.#unopened.get(stored)
+    if (path === undefined) return
+    this.#unopened.delete(stored)
+    this.#listed += entries.size
+    for (const [name, entry] of entries) if (!(entry instanceof Map)) this.#unopened.set(entry, pathBelow(path, name))
   }
 
   /** Returns the entries of a stored folder, or undefined for anything else. */

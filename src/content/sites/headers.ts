@@ -1,5 +1,5 @@
 /** The file `_headers`, in which sites for Netlify and Cloudflare Pages list their response headers. */
-import { PinRefusedError } from '../../base/errors.ts'
+import { UnshareableError } from './unshareable.ts'
 
 export const headersFile = '_headers'
 
@@ -17,7 +17,7 @@ export async function* withoutPassword (content: AsyncIterable<Uint8Array>): Asy
     // Remove NUL bytes, so that ASCII text is also recognized in a UTF-16 file.
     const lines = (lineStart + decoder.decode(chunk).replaceAll('\0', '')).split(/[\r\n]/)
     if (lines.some((line) => /^\s*basic-auth\s*:/i.test(line))) {
-      throw new PinRefusedError(
+      throw new UnshareableError(
         `${headersFile} asks for a password, which the gateway does not check, so these pages would be public. Remove them or the line with Basic-Auth, or use a private link`
       )
     }

@@ -87,6 +87,13 @@ export interface VersionRecord extends NameSettings {
   readonly merges?: boolean | undefined
   /** The `number` of the last version that replaced the content with stored content, as a rollback does. */
   readonly rolledBack?: number | undefined
+  /**
+   * The bytes that the versions of the name have added up to this one, counting repeated blocks. Only the difference
+   * between two versions has a meaning. It is absent in versions that a server up to 0.7.0 has written.
+   */
+  readonly added?: number | undefined
+  /** The number of files and folders in the content. It is recorded only for an upload token, and may be absent. */
+  readonly entries?: number | undefined
   /** The ID of the request that created the version. */
   readonly request: string
 }
@@ -143,6 +150,8 @@ export interface PathRestore {
  *
  * - `folder`: the entries of a folder, with paths that are relative to it.
  * - `file`: exactly one entry, whose path is ignored.
+ * - `car`: exactly one entry, which is a CAR file with one root and all blocks below it. The content keeps that CID.
+ *   Servers up to 0.7.0 refuse it.
  * - `edit`: changes to the folder of the current version. The paths in `remove` are deleted first, then the moves
  *   are made in their order, then the paths in `restore` are put back, and then the entries are added. An added or
  *   restored file overwrites an existing file at the same path, but a move never does. Missing parent folders are
@@ -150,7 +159,7 @@ export interface PathRestore {
  * - `path`: a CID or an `/ipfs/` path in the cluster, or an `/ipns/` path, which requires `maxSize`.
  */
 export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
-  | { readonly kind: 'folder' | 'file', readonly entries: Entries }
+  | { readonly kind: 'folder' | 'file' | 'car', readonly entries: Entries }
   | {
     readonly kind: 'edit',
     readonly entries: Entries,
@@ -276,11 +285,15 @@ export interface PublishRestrictions {
   readonly metadata?: Readonly<Record<string, string>> | undefined
   /** Called if the request lowers a retention setting. Throw from this callback to refuse the request. */
   readonly onLowerRetention?: (() => void) | undefined
-  /** Called with the path of each entry of the resulting folder, and '' for the folder. Throw to refuse the request. */
-  readonly onPath?: ((path: string) => void) | undefined
+  /**
+   * True for a request of the Pinning Service API. It always creates a version, whose metadata describes it. A CAR file
+   * then comes from the public network, so sharing it exposes nothing.
+   * @internal
+   */
+  readonly isPinRequest?: boolean | undefined
   /** Refuses a version that is not encrypted. @default false */
   readonly requiresEncryption?: boolean | undefined
-  /** A quota for all names that start with `prefix`. It limits their versions' total size and their daily uploads. */
+  /** The account with the names that start with `prefix`, and its quota unless the operator has set another one. */
   readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
 }
 

@@ -51,7 +51,7 @@ const attributeSettingsIn = (
 export const encodeRecord = (
   { name, content, size, author, number, time, seen, request, keep, keepFor, hidden, ...optional }: VersionRecord
 ): string => {
-  const { ancestry, merges, rolledBack, recipientsHash, nameKey } = optional
+  const { ancestry, merges, rolledBack, added, entries, recipientsHash, nameKey } = optional
   const format = recipientsHash === undefined ? plainFormat : nameKey === undefined ? encryptedFormat : hiddenFormat
   const fields = { format, name, content, size, author, number, time, seen, request, keep }
   const { keepDaily: daily, keepMonthly: monthly = 0, allowsThinning } = optional
@@ -65,6 +65,8 @@ export const encodeRecord = (
     ancestry,
     merges,
     rolledBack,
+    added,
+    entries,
     ...daily !== undefined && { retention: { keepFor, daily, monthly, thins: allowsThinning || undefined } }
   })
 }
@@ -98,15 +100,17 @@ const isNumbers = (value: unknown): value is Ancestry['ancestors'] =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => isCount(each))
 
 /** Returns the fields that releases up to 0.7.0 ignore. An invalid one counts as absent, as in `attributeSettingsIn`. */
-function ancestryIn (
+function historyIn (
   fields: Readonly<Record<string, unknown>>
-): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack'> {
+): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack' | 'added' | 'entries'> {
   const { line, ancestors, discarded, since }: Readonly<Record<string, unknown>> = { ...fields['ancestry'] as object }
   const isValid = isText(line) && isNumbers(ancestors) && isNumbers(discarded) && isCount(since)
   return {
     ...isValid && { ancestry: { line, ancestors: { ...ancestors }, discarded: { ...discarded }, since } },
     ...fields['merges'] === true && { merges: true },
-    ...isCount(fields['rolledBack']) && { rolledBack: fields['rolledBack'] }
+    ...isCount(fields['rolledBack']) && { rolledBack: fields['rolledBack'] },
+    ...isCount(fields['added']) && { added: fields['added'] },
+    ...isCount(fields['entries']) && { entries: fields['entries'] }
   }
 }
 
@@ -198,7 +202,7 @@ function validRecord (pin: VersionPin, text: string): VersionRecord | undefined 
   try {
     const isOwn = versionBlocks(text, record).root.cid.toString() === pin.cid.toString()
     return isOwn
-      ? { ...record, ...attributeSettingsIn(fields), ...encryption, ...ancestryIn(fields), ...retentionIn(fields) }
+      ? { ...record, ...attributeSettingsIn(fields), ...encryption, ...historyIn(fields), ...retentionIn(fields) }
       : undefined
   } catch {
     return undefined

@@ -8,6 +8,21 @@ export const sitePrefix = 'site:'
 /** The names of upload tokens start with this prefix, followed by their owner. */
 export const usersPrefix = 'users/'
 
+/** The key in the metadata of a version that a customer has requested through the Pinning Service API. */
+export const requestKey = 'pinswarm.request'
+
+/** Matches the owners that an upload token can have. Two of them never differ only in case or in Unicode form. */
+export const ownerPattern = /^[a-z0-9_-]{1,64}$/
+
+/** Returns the start of all names of a customer. */
+export const prefixOfOwner = (owner: string): string => `${usersPrefix}${owner}/`
+
+/** Returns the customer to whose account a name belongs, if there is one. */
+export function ownerOfName (name: string): string | undefined {
+  const [, owner = '', rest] = name.startsWith(usersPrefix) ? name.split('/', 3) : []
+  return rest !== undefined && ownerPattern.test(owner) ? owner : undefined
+}
+
 export const isValidName = (name: string): boolean =>
   !/^\.{0,2}$|[\p{Cc}\p{Cs}]/u.test(name) && name === name.normalize() && new TextEncoder().encode(name).length <= 255
 

@@ -35,6 +35,8 @@ const fields = {
   })),
   merges: optional(boolean).about('true if the last folder that was published to the name was merged into it'),
   rolledBack: optional(int64).about('the number of the last version that replaced the content with stored content'),
+  added: optional(int64).about('the bytes that the versions of the name have added up to this one'),
+  entries: optional(int64).about('the number of files and folders in the content of an upload token'),
   request: text,
   keep: integer,
   keepFor: int64.about('in ms'),

@@ -3,6 +3,7 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import { type AbortOptions, monotonicTime, type Startable } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
+import type { Downloads } from './downloads.ts'
 import { dateOf, type Samples } from './samples.ts'
 import { usageByOwner } from './usage.ts'
 
@@ -18,7 +19,8 @@ const jumpTolerance = minute
 const maxSkew = hour
 
 export type SamplerComponents = Pick<PeerContext, 'self' | 'clock' | 'log' | 'consensus' | 'monitor' | 'freshness'> & {
-  readonly samples: Samples
+  readonly samples: Samples,
+  readonly downloads: Downloads
 }
 
 export class UsageSampler implements Startable {
@@ -45,10 +47,12 @@ export class UsageSampler implements Startable {
 
   async stop (): Promise<void> {
     await this.#tasks.stop()
+    await this.#components.downloads.save()
   }
 
   async #check (abort: AbortOptions): Promise<void> {
-    const { clock, log, samples } = this.#components
+    const { clock, log, samples, downloads } = this.#components
+    await downloads.save()
     const date = dateOf(clock.now())
     if (this.#steadyFor() < settleTime || date === this.#sampled) return
     const obstacle = await samples.get(date, abort) === undefined ? await this.#sample(date, abort) : undefined
@@ -64,14 +68,15 @@ export class UsageSampler implements Startable {
 
   /** Records the usage, or returns the reason why it cannot. */
   async #sample (date: string, abort: AbortOptions): Promise<string | undefined> {
-    const { consensus, samples } = this.#components
+    const { consensus, samples, downloads } = this.#components
     const before = await this.#obstacle(date, abort)
     if (before !== undefined) return before
     const usage = await usageByOwner(consensus.log.pinset, abort)
     // The server may have slept, or learned of missing changes, while it read the names.
     const after = await this.#obstacle(date, abort)
     if (after !== undefined) return after
-    await samples.put(date, new Map(Array.from(usage, ([owner, { bytes }]) => [owner, BigInt(bytes)])), abort)
+    const bytes = new Map(Array.from(usage, ([owner, each]) => [owner, BigInt(each.bytes)]))
+    await downloads.take(async (sent, reset) => await samples.put(date, { bytes, sent }, reset, abort))
     return undefined
   }
 

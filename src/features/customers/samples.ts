@@ -2,8 +2,9 @@
 import type { AbortOptions } from '../../base/component.ts'
 import { checksum } from '../../base/encoding/checksum.ts'
 import { DecodeError } from '../../base/errors.ts'
-import { prefixRange, type Store } from '../../base/store/store.ts'
-import { ownerPattern } from './usage.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../base/store/store.ts'
+import { ownerPattern } from '../../content/versions/syntax.ts'
+import { addSent, type Sent } from './downloads.ts'
 
 export const dayLength = 86_400_000
 /** The number of samples that are kept. Their age does not count, so that a wrong clock cannot delete them. */
@@ -19,6 +20,8 @@ export interface Sample {
   readonly sequence: number
   /** The bytes of each customer who has names. */
   readonly bytes: ReadonlyMap<string, bigint>
+  /** The downloads of each customer since the sample before. A sample of 0.7.0 has none. */
+  readonly sent: ReadonlyMap<string, Sent>
 }
 
 /** Returns the date in UTC of a Unix time in ms, such as `2027-01-31`. */
@@ -27,10 +30,13 @@ export const dateOf = (time: number): string => new Date(time).toISOString().sli
 const checksumLine = (date: string, body: Uint8Array): string =>
   `${checksum(prefix + date, body).toString(16).padStart(8, '0')}\n`
 
-/** Encodes a sample as lines: its checksum, which also covers the date, its sequence number, and each customer. */
-export function encodeSample (date: string, { sequence, bytes }: Sample): Uint8Array {
-  if (bytes.size > maxCustomers) throw new RangeError(`a sample is limited to ${maxCustomers} customers`)
-  const body = [sequence, ...Array.from(bytes, ([owner, count]) => `${owner} ${count}`)].join('\n')
+/** Encodes a sample as lines: its checksum, which also covers the date, its sequence number, and each customer, with any downloads. */
+export function encodeSample (date: string, { sequence, bytes, sent }: Sample): Uint8Array {
+  const owners = new Set([...bytes.keys(), ...sent.keys()])
+  if (owners.size > maxCustomers) throw new RangeError(`a sample is limited to ${maxCustomers} customers`)
+  const lineOf = (owner: string): string =>
+    [owner, bytes.get(owner) ?? 0n, ...sent.has(owner) ? addSent(sent.get(owner)) : []].join(' ')
+  const body = [sequence, ...Array.from(owners, lineOf)].join('\n')
   const encoder = new TextEncoder()
   return encoder.encode(checksumLine(date, encoder.encode(body)) + body)
 }
@@ -43,13 +49,14 @@ export function decodeSample (date: string, value: Uint8Array): Sample {
   }
   const [sequence = '', ...lines] = decoder.decode(body).split('\n', maxCustomers + 2)
   if (!/^\d{1,15}$/.test(sequence) || lines.length > maxCustomers) throw new DecodeError('the sample is malformed')
-  const bytes = new Map<string, bigint>()
+  const [bytes, sent] = [new Map<string, bigint>(), new Map<string, Sent>()]
   for (const line of lines) {
-    const [, owner = '', count = ''] = /^(\S{1,64}) (\d{1,30})$/.exec(line) ?? []
+    const [, owner = '', count = '', downloads] = /^(\S{1,64}) (\d{1,30})((?: \d{1,30}){3})?$/.exec(line) ?? []
     if (!ownerPattern.test(owner) || bytes.has(owner)) throw new DecodeError('the sample has a malformed line')
     bytes.set(owner, BigInt(count))
+    if (downloads !== undefined) sent.set(owner, downloads.trim().split(' ').map(BigInt))
   }
-  return { sequence: Number(sequence), bytes }
+  return { sequence: Number(sequence), bytes, sent }
 }
 
 interface Written {
@@ -98,14 +105,23 @@ export class Samples {
     return this.#last = last
   }
 
-  /** Writes the sample of a date durably, and deletes the earliest ones beyond `maxSamples`. */
-  async put (date: string, bytes: Sample['bytes'], abort: AbortOptions = {}): Promise<void> {
+  /** Writes the sample of a date durably, together with `others`, and deletes the earliest ones beyond `maxSamples`. */
+  async put (
+    date: string,
+    { bytes, sent: given }: Omit<Sample, 'sequence'>,
+    others: readonly StoreOperation[] = [],
+    abort: AbortOptions = {}
+  ): Promise<void> {
+    // A sample that was taken while the clock was ahead is replaced, but its downloads have happened.
+    const sent = new Map((await this.#read(date, abort))?.sent)
+    for (const [owner, each] of given) sent.set(owner, addSent(sent.get(owner), each))
     const sequence = (await this.last(abort)).sequence + 1
     const surplus = (await this.dates(abort)).filter((other) => other !== date).slice(0, 1 - maxSamples)
     // A failed write may still have taken effect, so its number is never used again.
     this.#last = { date, sequence }
     await this.#store.batch([
-      { type: 'put', key: prefix + date, value: encodeSample(date, { sequence, bytes }) },
+      { type: 'put', key: prefix + date, value: encodeSample(date, { sequence, bytes, sent }) },
+      ...others,
       ...surplus.map((other) => ({ type: 'del', key: prefix + other }) as const)
     ], { signal: abort.signal, sync: true })
   }

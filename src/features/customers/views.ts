@@ -1,13 +1,20 @@
 /** The JSON of the routes under `/customers`. */
-import { type Infer, int64, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
+import { boolean, type Infer, int64, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
+import { settingsJson } from '../publishing/account-limits.ts'
 
-const customerJson = struct({
+export const customerJson = struct({
   owner: text,
   names: integer,
   versions: integer,
-  bytes: int64.about('the usage that the quota limits: each version counts at its full size, and as at least 64 KiB'),
-  maxBytes: optional(int64).about('the largest quota among the valid tokens of this server; absent if there is none'),
-  tokens: integer.about('the number of valid upload tokens of this server')
+  bytes: int64.about(
+    'the usage that the quota limits: a later version counts only its difference, and at least 64 KiB'
+  ),
+  maxBytes: optional(int64).about(
+    'the quota of the account, or else the largest among the valid tokens of this server; absent if there is none'
+  ),
+  tokens: integer.about('the number of valid upload tokens of this server'),
+  settings: optional(settingsJson).about('the limits that were set on this server'),
+  suspended: optional(boolean)
 })
 export type Customer = Infer<typeof customerJson>
 

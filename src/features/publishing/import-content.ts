@@ -7,7 +7,6 @@ import type { Linked, PutBlock } from '../../content/adder/directory.ts'
 import type { FolderEdit } from '../../content/adder/folder-edit.ts'
 import { reuseFile } from '../../content/adder/reused-file.ts'
 import { UnixFsImport } from '../../content/adder/unixfs-import.ts'
-import type { PublishRestrictions } from '../../content/versions/names.ts'
 import { defaultPinOptions } from '../../model/pin/pin.ts'
 
 export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
@@ -15,20 +14,31 @@ export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
 /** A file has raw leaves even if it has attributes, unlike in kubo. Its bytes are then stored once for all versions. */
 const options: AddOptions = { pin: defaultPinOptions, cidVersion: 1 }
 
-export async function importSingleFile (
+/** Returns the result of `read` for the only entry of an upload. Throws unless that is a file. */
+export async function withOnlyFile<T> (
+  entries: AsyncIterable<AddEntry>,
+  read: (file: Extract<AddEntry, { readonly kind: 'file' }>) => Promise<T>
+): Promise<T> {
+  const invalid = new InvalidValueError('upload', 'must hold exactly one file', { errorCode: 'invalid_request' })
+  let result: T | undefined
+  for await (const entry of entries) {
+    if (result !== undefined || entry.kind !== 'file') throw invalid
+    result = await read(entry)
+  }
+  if (result === undefined) throw invalid
+  return result
+}
+
+export const importSingleFile = async (
   entries: AsyncIterable<AddEntry>,
   put: PutBlock,
   attributes: Attributes
-): Promise<Linked> {
-  const invalid = new InvalidValueError('upload', 'must hold exactly one file', { errorCode: 'invalid_request' })
-  let file: Linked | undefined
-  for await (const entry of entries) {
-    if (file !== undefined || entry.kind !== 'file') throw invalid
-    file = await new UnixFsImport(options, put, () => undefined).file(entry, encodeAttributes(entry, attributes))
-  }
-  if (file === undefined) throw invalid
-  return file
-}
+): Promise<Linked> =>
+  await withOnlyFile(
+    entries,
+    async (entry) =>
+      await new UnixFsImport(options, put, () => undefined).file(entry, encodeAttributes(entry, attributes))
+  )
 
 /**
  * Adds the entries to a folder, and returns its new root. File blocks go to `put`, and folder blocks to `putFolder`.
@@ -36,10 +46,11 @@ export async function importSingleFile (
 export async function importFolder (
   folder:
     & Pick<FolderEdit, 'addFolder' | 'addFile' | 'finish'>
-    & Partial<Pick<FolderEdit, 'predecessorOf' | 'visitAll'>>,
+    & Partial<Pick<FolderEdit, 'predecessorOf'>>
+    & { readonly onEntry?: (entry: AddEntry) => Promise<void> },
   entries: AsyncIterable<AddEntry>,
   put: PutBlock,
-  attributes: Attributes & Pick<PublishRestrictions, 'onPath'>,
+  attributes: Attributes,
   putFolder = put
 ): Promise<Linked> {
   const files = new UnixFsImport(options, put, () => undefined)
@@ -52,11 +63,10 @@ export async function importFolder (
     return 'cid' in result ? result : await files.file({ ...entry, content: result }, encoded)
   }
   for await (const entry of entries) {
+    await folder.onEntry?.(entry)
     const encoded = encodeAttributes(entry, attributes)
     if (entry.kind === 'directory') await folder.addFolder(entry.path, encoded)
     else await folder.addFile(entry.path, await importFile(entry, encoded))
   }
-  // The paths are checked before the folders are built, because moves can nest them very deeply.
-  if (attributes.onPath !== undefined) await folder.visitAll?.(attributes.onPath)
   return await folder.finish(putFolder, cidOf)
 }

@@ -1,15 +1,18 @@
 /** One publish request: sends the content to its holders, and then writes the version. */
+import * as dagPb from '@ipld/dag-pb'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { LruMap } from '../../base/collections/bounded-map.ts'
 import { FewerCopiesError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext, PeerAdderComponents } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
-import type { AddedPinOptions } from '../../content/adder/adder.ts'
+import type { AddedPinOptions, AddEntry } from '../../content/adder/adder.ts'
 import type { AdderComponents } from '../../content/adder/components.ts'
 import type { Linked, PutBlock } from '../../content/adder/directory.ts'
 import { editRefused, FolderEdit } from '../../content/adder/folder-edit.ts'
 import { SingleSink } from '../../content/adder/sinks/single-sink.ts'
+import { nodeOf } from '../../content/ipfs/dag/dag-walk.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import type { FileMetadata } from '../../content/ipfs/dag/unixfs-node.ts'
 import { ancestryOf, markOf, type VersionMark } from '../../content/versions/ancestry.ts'
 import { rootMetadata } from '../../content/versions/attribute-settings.ts'
@@ -35,11 +38,15 @@ import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isHeld } from './current-holders.ts'
 import { EarlierContent } from './earlier-content.ts'
 import type { EncryptedContentCheck } from './encrypted-content.ts'
-import { importFolder, importSingleFile } from './import-content.ts'
+import { boundedEntries, checkMoves, LimitedFolder } from './folder-limits.ts'
+import { importCar } from './import-car.ts'
+import { importFolder, importSingleFile, withOnlyFile } from './import-content.ts'
 import type { VersionPruner } from './pruner.ts'
 import { checkShrink, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
-import { abortableEntries, blockReader, copyDag, openPath } from './sources.ts'
+import { abortableEntries, blockReader, copyDag, invalidRequest, openPath } from './sources.ts'
+import type { Meter } from './upload-quota.ts'
+import { addedAfter, chargeOf } from './usage.ts'
 
 export interface PublicationComponents extends EditorContext {
   readonly upload: () => PeerAdderComponents
@@ -57,6 +64,8 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly onWritten?: (() => Promise<void>) | undefined
   /** Called with the size of each content block before it is stored. Throw from this callback to refuse the block. */
   readonly onBlock?: ((bytes: number) => void) | undefined
+  /** Set if the limits of an account apply. */
+  readonly meter?: Meter | undefined
 }
 
 /** The state of the name when the request began, and the pin of its current version. */
@@ -77,9 +86,19 @@ export class Publication {
   readonly #sink: SingleSink
   readonly #put: PutBlock = (block, size) => {
     this.#request.signal.throwIfAborted()
-    this.#request.onBlock?.(block.bytes.length)
+    // An edit builds a sharded folder again as a whole, although it changes only a few shards.
+    if (this.#baseFolders.size === 0 || !this.#baseFolders.has(nodeOf(block.cid))) {
+      this.#request.onBlock?.(block.bytes.length)
+      this.#newBytes += block.bytes.length
+    }
     return this.#sink.put(block, size)
   }
+  /** The blocks of the base version that an edit has read to open its folders. */
+  readonly #baseFolders = new Set<string>()
+  /** The bytes of the other blocks that were sent, counting repeats. */
+  #newBytes = 0
+  /** The number of files and folders in the content, if it was counted. */
+  #entries: number | undefined
   readonly #check: SharedContentCheck | undefined
   /** True if the content includes blocks of the base version that were not sent again. */
   #reliesOnBase = false
@@ -111,11 +130,12 @@ export class Publication {
 
   /** Sends the content to the holders of the new version. */
   async store (source: NameSource): Promise<Linked> {
-    const { name, share, signal, encryption } = this.#request
+    const { name, share, signal, encryption, meter } = this.#request
     if (source.kind === 'path') return await this.#storePath(source.path)
     const given = abortableEntries(source.entries, signal)
     const checked = (entries: typeof given) =>
       encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
+    if (source.kind === 'car') return await this.#storeCar(given)
     if (source.kind === 'file') {
       return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#put, this.#request)
     }
@@ -132,15 +152,47 @@ export class Publication {
       readerOf: (version) => blockReader(this.#components, version),
       relyOnCurrent: async () => void await this.#relyOnBase()
     })
-    for (const each of source.kind === 'edit' ? source.restore ?? [] : []) await earlier.restore(each)
-    const entries = checked(earlier.corrected(given))
-    const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put, this.#request)
+    for (const each of source.kind === 'edit' ? source.restore ?? [] : []) {
+      meter?.adds()
+      await earlier.restore(each)
+    }
+    const entries = checked(earlier.corrected(meter ? boundedEntries(given, meter.limits) : given))
+    const { current } = this.#base?.state ?? {}
+    const limited = meter && new LimitedFolder(folder, meter, source.kind === 'edit' ? current?.entries : 0)
+    const content = await importFolder(
+      limited ?? folder,
+      this.#check?.entries(entries) ?? entries,
+      this.#put,
+      this.#request
+    )
+    this.#entries = limited?.entries
     // Moved entries are checked at their new paths, where other rules may apply.
-    for (const [path, stored] of this.#reliesOnBase ? folder.paths() : []) {
+    const isPublic = current?.shared === true && current.hidden.every((each) => this.#check?.allowed.includes(each))
+    for (const [path, stored] of this.#reliesOnBase && this.#check ? folder.paths() : []) {
       if (stored === undefined) this.#check?.path(path)
-      else await this.#check?.stored(path, stored.cid, stored.blockGet, { signal })
+      else if (!isPublic || !folder.isUntouched(path, stored)) {
+        await this.#check?.stored(path, stored.cid, stored.blockGet, { signal })
+      }
     }
     return content
+  }
+
+  /** Returns the bytes that a version with the stored content counts as in an account. */
+  chargeOf ({ size }: Linked): number {
+    return chargeOf({ size, added: this.#addedAfter(this.#base?.state, size) }, this.#base?.state.current)
+  }
+
+  #addedAfter (state: NameState | undefined, size: number): number {
+    return addedAfter(state, size, this.#reliesOnBase ? this.#newBytes : size)
+  }
+
+  async #storeCar (entries: AsyncIterable<AddEntry>): Promise<Linked> {
+    const { encryption, meter, isPinRequest, signal } = this.#request
+    if (encryption.recipientsHash !== undefined) throw invalidRequest('upload', 'a CAR file cannot be encrypted')
+    const options = { put: this.#put, limits: meter?.limits, check: isPinRequest ? undefined : this.#check, signal }
+    const root = await withOnlyFile(entries, async ({ content }) => await importCar(content, options))
+    this.#entries = meter && root.entries
+    return root
   }
 
   /** Throws unless the new version can keep paths of the current one. */
@@ -158,11 +210,16 @@ export class Publication {
 
   async #openBase ({ remove = [], move = [] }: Extract<NameSource, { readonly kind: 'edit' }>): Promise<FolderEdit> {
     const { state: { current: { content, size } }, pin } = await this.#relyOnBase()
-    const blockGet = blockReader(this.#components, pin.cid)
+    const read = blockReader(this.#components, pin.cid)
+    const blockGet: BlockGet = async (cid, options) => {
+      if (cid.code === dagPb.code) this.#baseFolders.add(nodeOf(cid))
+      return await read(cid, options)
+    }
     const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal: this.#request.signal })
     for (const path of [...remove, ...move.flatMap(({ from, to }) => [from, to])]) {
       this.#request.encryption.requireHidden(path)
     }
+    if (this.#request.meter !== undefined) checkMoves(move, this.#request.meter.limits)
     for (const path of remove) await folder.remove(path)
     for (const { from, to } of move) await folder.move(from, to)
     return folder
@@ -179,6 +236,7 @@ export class Publication {
     // enough, because retention may remove it and its blocks.
     this.#reliesOnBase = base?.state.current.content === cid.toString()
       && await isHeld(this.#components, base.pin, { signal })
+    if (this.#reliesOnBase) this.#entries = base?.state.current.entries
     const content = base !== undefined && this.#reliesOnBase
       ? { cid, size: base.state.current.size }
       : await copyDag(cid, blockGet, this.#put, request)
@@ -204,7 +262,7 @@ export class Publication {
     }
     const wanted = { ...settings, content: stored.cid.toString(), size: stored.size, shared: request.share === true }
     if (state !== undefined) {
-      if (isUnchanged(state, wanted) && await this.#reuse(state.current)) {
+      if (request.isPinRequest !== true && isUnchanged(state, wanted) && await this.#reuse(state.current)) {
         return { version: state.current, changed: false }
       }
       checkShrink(state, stored.size, request)
@@ -280,7 +338,9 @@ export class Publication {
         ? own.number
         : Math.max(0, ...headsOf(state).map((head) => head.rolledBack ?? 0)) || undefined,
       ancestry: ancestryOf(own, { replaced: state?.versions ?? [], parents, last: written.get(name) }),
-      merges: (merges ?? state?.current.merges) || undefined
+      merges: (merges ?? state?.current.merges) || undefined,
+      added: this.#addedAfter(state, wanted.size),
+      entries: this.#entries
     }
     written.set(name, markOf(record))
     const text = encodeRecord(record)

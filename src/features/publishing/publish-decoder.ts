@@ -64,7 +64,7 @@ const optionFields = {
 const requestJson = struct({
   name: text,
   source: struct({
-    kind: choice(['folder', 'file', 'edit', 'path']),
+    kind: choice(['folder', 'file', 'car', 'edit', 'path']),
     path: optional(text),
     ...editFields
   }),

@@ -138,14 +138,27 @@ export function nameService (
       if (isExplicit) requireShareable(name, state, options)
       const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
       const base = state && pin && { state, pin }
-      const encryption = new EncryptedContentCheck(components, { ...options, signal }, state, source.kind)
+      const encryption = new EncryptedContentCheck(
+        components,
+        { ...options, signal },
+        state,
+        source.kind === 'car' ? 'file' : source.kind
+      )
       // Report changed heads first, so that an update tries again with the current ones.
       requireHeads(state, options)
       // The rules for a path depend on its content, so they apply once it is resolved.
       if (source.kind !== 'path') await encryption.require(state)
       const started = publication = new Publication(
         components,
-        { ...options, signal, encryption, written, onBlock, onWritten: async () => await share?.complete({ signal }) },
+        {
+          ...options,
+          signal,
+          encryption,
+          written,
+          onBlock,
+          meter,
+          onWritten: async () => await share?.complete({ signal })
+        },
         base
       )
       const onStall = (): void =>
@@ -173,7 +186,7 @@ export function nameService (
             return await started.commit(content, view(latest))
           }
         )
-      return await (meter?.commit(content.size, write) ?? write())
+      return await (meter?.commit(started.chargeOf(content), write) ?? write())
     } finally {
       running.delete(progress)
       await publication?.close()
@@ -194,7 +207,8 @@ export function nameService (
         await turns.run(wanted, async (view) => await publish(source, wanted, view, meter))
       if (quota === undefined) return await run()
       // Look for an earlier result first, so that a retry succeeds even if the original request has filled the quota.
-      return earlierResult(await reader.get(name, options), request) ?? await quotas.run(quota, options, run)
+      return earlierResult(await reader.get(name, options), request)
+        ?? await quotas.run(quota, { ...options, isEdit: source.kind === 'edit' }, run)
     },
 
     progress: (name, request) =>

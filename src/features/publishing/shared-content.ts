@@ -8,18 +8,23 @@ import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
 import { type AbortOptions, errorText } from '../../base/component.ts'
 import { portableWord } from '../../base/encoding/shell-words.ts'
 import { CodedError } from '../../base/error-codes.ts'
-import { PinRefusedError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { segmentsOf } from '../../content/adder/tree.ts'
-import { withoutIdentity } from '../../content/encryption/find-identities.ts'
+import { identitiesIn, withoutIdentity } from '../../content/encryption/find-identities.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { headersFile, withoutPassword } from '../../content/sites/headers.ts'
 import { maxRedirectsSize, parseRedirects } from '../../content/sites/redirects.ts'
+import { UnshareableError } from '../../content/sites/unshareable.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
 
 const quoted = (path: string): string => JSON.stringify(path.toWellFormed())
+
+const exposesKey = (file: string): Error =>
+  new UnshareableError(
+    `sharing would make the age private key in ${file} public. Leave out that file, or use --allow-keys`
+  )
 
 /** Yields the content of a `_redirects` file, and throws if the gateway could not use it. */
 async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -29,7 +34,7 @@ async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenera
   try {
     parseRedirects(bytes)
   } catch (cause) {
-    throw new PinRefusedError(errorText(cause), { cause })
+    throw new UnshareableError(errorText(cause), { cause })
   }
   yield bytes
 }
@@ -43,7 +48,7 @@ async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>, path: str
   for await (const chunk of content) {
     start += new TextDecoder().decode(chunk.subarray(0, Math.max(0, identityStart - start.length)))
     if (start.includes('"private_key"')) {
-      throw new PinRefusedError(`sharing would make the private key in ${quoted(path)} public. Leave out that file`)
+      throw new UnshareableError(`sharing would make the private key in ${quoted(path)} public. Leave out that file`)
     }
     yield chunk
   }
@@ -79,16 +84,16 @@ export class SharedContentCheck {
   /** Checks only that the files of an upload hold no age private key. */
   async *withoutKeys (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
     for await (const entry of entries) {
-      const refusal = (): Error =>
-        new PinRefusedError(
-          `sharing would make the age private key in ${
-            entry.path === '' ? 'the file' : quoted(entry.path)
-          } public. Leave out that file, or use --allow-keys`
-        )
+      const refusal = (): Error => exposesKey(entry.path === '' ? 'the file' : quoted(entry.path))
       yield entry.kind === 'file' && !this.#allowsKeys
         ? { ...entry, content: withoutIdentity(entry.content, refusal), whole: undefined }
         : entry
     }
+  }
+
+  /** Checks that a block of a CAR file holds no age private key. */
+  block (bytes: Uint8Array): void {
+    if (!this.#allowsKeys && identitiesIn(bytes).length > 0) throw exposesKey('one of the files')
   }
 
   /** Checks content that the cluster already stores. `path` is the location of that content in the new version. */

@@ -2,17 +2,18 @@
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { Semaphore } from '../../base/async/semaphore.ts'
 import type { AbortOptions } from '../../base/component.ts'
-import { formatBytes } from '../../base/encoding/format-number.ts'
-import { CodedError } from '../../base/error-codes.ts'
 import { prefixRange } from '../../base/store/store.ts'
 import type { EditorContext } from '../../cluster/components.ts'
+import { isSuspended } from '../../cluster/withdrawals/suspensions.ts'
 import type { PublishRestrictions, PublishResult } from '../../content/versions/names.ts'
-import { chargedBytes, type Usage, usageOf } from './usage.ts'
+import { ownerOfName } from '../../content/versions/syntax.ts'
+import { type Limits, limitsOf, loadSettings } from './account-limits.ts'
+import { beyondDailyBytes, beyondDailyUploads, beyondQuota, suspended } from './quota-errors.ts'
+import { chargeOf, type Usage, usageOf } from './usage.ts'
 
 type Quota = NonNullable<PublishRestrictions['quota']>
 
 const dayLength = 86_400_000
-const uploadsPerDay = 1000
 /**
  * Maximum number of concurrent uploads per owner. Further uploads wait, so one owner cannot fill the server's memory.
  */
@@ -34,7 +35,7 @@ type Today = Readonly<Record<'uploads' | 'maxUploads' | 'bytes' | 'maxBytes' | '
 /** The state of an owner who has running uploads. */
 interface Account {
   readonly permits: Semaphore
-  /** The total size in bytes of the owner's versions in the pinset. */
+  /** The bytes that the owner's versions in the pinset count as. */
   stored: number
   /** The bytes that the running uploads have reserved. */
   reserved: number
@@ -42,28 +43,28 @@ interface Account {
 }
 
 /**
- * Counts one upload against its owner's limits. Both methods throw an error with the code `quota_exceeded` if a limit
- * would be exceeded.
+ * Counts one upload against its owner's limits. Its methods throw if a limit would be exceeded.
  */
 export interface Meter {
+  readonly limits: Limits
+  /** False as long as an edit has only moved and removed paths. Only the daily limits apply to it until then. */
+  readonly isAdding: () => boolean
+  /** Reports that an edit adds a file or a folder. */
+  readonly adds: () => void
   /** Counts bytes against the limits. Call it before storing them. */
   readonly count: (bytes: number) => void
   /**
-   * Adds a version of `size` bytes to the owner's usage, and runs `write`. `write` must not resolve until the version
+   * Adds a version that counts as `charge` bytes to the owner's usage, and runs `write`. `write` must not resolve until the version
    * is in the pinset.
    */
-  readonly commit: (size: number, write: () => Promise<PublishResult>) => Promise<PublishResult>
+  readonly commit: (charge: number, write: () => Promise<PublishResult>) => Promise<PublishResult>
 }
 
-const exceeded = (message: string): Error => new CodedError(message, { errorCode: 'quota_exceeded' })
-const dailyLimit = (limit: string): Error =>
-  exceeded(`the upload exceeds the daily limit of ${limit}. Try again after midnight UTC`)
 const dailyPrefix = '/names/daily/'
 const dailyKey = (prefix: string): string => dailyPrefix + encodeURIComponent(prefix)
-const dailyBytes = ({ maxBytes }: Quota): number => 2 * maxBytes
 const dayOf = ({ clock }: AccountComponents): number => Math.floor(clock.now() / dayLength)
 
-export type AccountComponents = Pick<EditorContext, 'store' | 'clock' | 'consensus'>
+export type AccountComponents = Pick<EditorContext, 'store' | 'clock' | 'consensus' | 'withdrawals'>
 
 async function loadDaily ({ store }: AccountComponents, prefix: string): Promise<DailyUse> {
   const text = new TextDecoder().decode(await store.get(dailyKey(prefix)))
@@ -71,18 +72,35 @@ async function loadDaily ({ store }: AccountComponents, prefix: string): Promise
   return { day, uploads, bytes }
 }
 
-/** Returns the usage of a quota, and today's uploads with their limits. Running uploads add no bytes yet. */
+const limitsFor = async ({ store }: AccountComponents, { prefix, maxBytes }: Quota): Promise<Limits> =>
+  limitsOf(await loadSettings(store, ownerOfName(prefix) ?? ''), maxBytes)
+
+/** Throws if the account with this prefix is suspended. */
+export function requireActive ({ withdrawals }: Pick<AccountComponents, 'withdrawals'>, prefix: string): void {
+  if (isSuspended(withdrawals.records, ownerOfName(prefix))) throw suspended()
+}
+
+/** Returns the usage and the limits of an account. Running uploads add no bytes yet. */
 export async function accountOf (
   components: AccountComponents,
   quota: Quota,
   options: AbortOptions
-): Promise<Usage & { readonly today: Today }> {
+): Promise<Usage & Pick<Limits, 'maxBytes' | 'maxEntries'> & { readonly today: Today, readonly suspended?: true }> {
   const [day, stored] = [dayOf(components), await loadDaily(components, quota.prefix)]
   const { uploads, bytes } = stored.day === day ? stored : { uploads: 0, bytes: 0 }
+  const { maxBytes, maxEntries, dailyUploads, dailyBytes } = await limitsFor(components, quota)
   return {
     ...await usageOf(components.consensus.log.pinset, quota.prefix, options),
-    today: { uploads, maxUploads: uploadsPerDay, bytes, maxBytes: dailyBytes(quota), resetsAt: (day + 1) * dayLength }
+    maxBytes,
+    maxEntries,
+    today: { uploads, maxUploads: dailyUploads, bytes, maxBytes: dailyBytes, resetsAt: (day + 1) * dayLength },
+    ...isSuspended(components.withdrawals.records, ownerOfName(quota.prefix)) && { suspended: true }
   }
+}
+
+interface Upload extends AbortOptions {
+  readonly size?: number | undefined
+  readonly isEdit: boolean
 }
 
 export class UploadQuotas {
@@ -101,17 +119,18 @@ export class UploadQuotas {
    */
   async run (
     quota: Quota,
-    { size = 0, signal }: AbortOptions & { readonly size?: number | undefined },
+    request: Upload,
     upload: (meter: Meter) => Promise<PublishResult>
   ): Promise<PublishResult> {
-    const { prefix } = quota
+    const [{ prefix }, { signal }] = [quota, request]
     const account = this.#accounts.get(prefix) ?? { permits: new Semaphore(concurrentUploads), stored: 0, reserved: 0 }
     signal?.throwIfAborted()
     this.#accounts.set(prefix, account)
     if (!await account.permits.acquire(signal)) throw signal?.reason
     try {
-      await this.#locks.run(prefix, async () => await this.#admit(account, prefix, { signal }))
-      return await this.#metered(account, quota, size, upload)
+      const limits = await limitsFor(this.#components, quota)
+      await this.#locks.run(prefix, async () => await this.#admit(account, prefix, limits, { signal }))
+      return await this.#metered(account, prefix, limits, request, upload)
     } finally {
       account.permits.release()
       if (account.permits.isIdle) this.#accounts.delete(prefix)
@@ -137,10 +156,10 @@ export class UploadQuotas {
    * Counts a new upload against the daily limit, and recomputes the bytes that the owner stores. The stored total can
    * be outdated, because other servers and retention also add or remove versions.
    */
-  async #admit (account: Account, prefix: string, { signal }: AbortOptions): Promise<void> {
+  async #admit (account: Account, prefix: string, limits: Limits, { signal }: AbortOptions): Promise<void> {
     account.daily ??= await loadDaily(this.#components, prefix)
     const today = this.#today(account)
-    if (today.uploads >= uploadsPerDay) throw dailyLimit(`${uploadsPerDay} uploads`)
+    if (today.uploads >= limits.dailyUploads) throw beyondDailyUploads(limits.dailyUploads)
     today.uploads++
     await this.#save(prefix, today)
     account.stored = (await usageOf(this.#components.consensus.log.pinset, prefix, { signal })).bytes
@@ -148,45 +167,56 @@ export class UploadQuotas {
 
   async #metered (
     account: Account,
-    quota: Quota,
-    announced: number,
+    prefix: string,
+    limits: Limits,
+    { size: announced = 0, isEdit }: Upload,
     upload: (meter: Meter) => Promise<PublishResult>
   ): Promise<PublishResult> {
-    const { prefix, maxBytes } = quota
-    let [reserved, received] = [0, 0]
+    const { maxBytes, dailyBytes } = limits
+    let [reserved, received, isAdding] = [0, 0, false]
     const setReserved = (bytes: number): void => {
       account.reserved += bytes - reserved
       reserved = bytes
     }
     const reserve = (bytes: number): void => {
+      if (!isAdding) return
+      requireActive(this.#components, prefix)
       const free = Math.max(0, maxBytes - account.stored - account.reserved + reserved)
       // A refused upload gives up its share at once, so that the owner's other uploads can finish.
       setReserved(bytes > free ? 0 : Math.max(bytes, reserved))
-      if (bytes <= free) return
-      const space = `${formatBytes(free)} of ${formatBytes(maxBytes)}`
-      const remedy = bytes <= maxBytes - account.stored
-        ? 'Other uploads of this user hold the rest. Try again when they have ended, which takes a minute if they are stalled'
-        : 'Each version counts in full, also a replaced one. Remove old versions or other names, or upload less'
-      throw exceeded(`the upload exceeds the quota: ${space} is free. ${remedy}`)
+      if (bytes > free) throw beyondQuota(bytes, free, maxBytes, bytes <= maxBytes - account.stored)
     }
     const checkDaily = (bytes: number): void => {
-      if (this.#today(account).bytes + bytes > dailyBytes(quota)) throw dailyLimit(formatBytes(dailyBytes(quota)))
+      if (this.#today(account).bytes + bytes > dailyBytes) throw beyondDailyBytes(dailyBytes)
+    }
+    const adds = (): void => {
+      if (isAdding) return
+      isAdding = true
+      try {
+        reserve(chargeOf({ size: announced }))
+        checkDaily(announced)
+      } catch (error) {
+        // An upload that is refused before it has stored anything does not count.
+        this.#today(account).uploads = Math.max(0, this.#today(account).uploads - 1)
+        throw error
+      }
     }
     try {
-      reserve(chargedBytes(announced))
-      checkDaily(announced)
+      if (!isEdit) adds()
       return await upload({
+        limits,
+        isAdding: () => isAdding,
+        adds,
         count: (bytes) => {
           reserve(received += bytes)
           checkDaily(bytes)
           this.#today(account).bytes += bytes
         },
-        commit: async (size, write) =>
+        commit: async (charge, write) =>
           await this.#locks.run(prefix, async () => {
-            const charged = chargedBytes(size)
-            reserve(charged)
+            reserve(charge)
             // A failed write may still have taken effect, so it is always charged. The next upload recounts the usage.
-            account.stored += charged
+            account.stored += charge
             setReserved(0)
             return await write()
           })

@@ -7,7 +7,7 @@ import type { IpfsConnector } from '../../model/blocks/connector.ts'
 import type { PublicContent, Serve } from './public-content.ts'
 
 export interface PublicBlocksComponents {
-  readonly content: Pick<PublicContent, 'access' | 'indexLinks'>
+  readonly content: Pick<PublicContent, 'access' | 'indexLinks' | 'relays'>
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
   readonly members: Pick<MemberBlocks, 'fetchNow'>
   readonly clock: Clock
@@ -17,8 +17,8 @@ export interface PublicBlocksComponents {
 const blockTimeout = 30_000
 
 /**
- * Returns a block source that serves the local blocks of public pins. No single peer holds a whole sharded file, so for
- * such a file, it also relays blocks from the other peers without storing them.
+ * Returns a block source that serves the local blocks of public pins. For the pins that this peer relays, it also
+ * passes on blocks from the other peers without storing them.
  */
 export const publicBlocks = (
   { content, connector, members, clock }: PublicBlocksComponents,
@@ -28,9 +28,9 @@ export const publicBlocks = (
     const access = await content.access(cid, serve, options)
     if (access === undefined) return undefined
     const local = await connector.blockGetLocal(cid, options)
-    if (access.pin.type !== 'meta-pin') return local
+    if (!content.relays(access.pin)) return local
     const bytes = local ?? await withTimeout(clock, blockTimeout, options, async ({ signal }, onBytes) => {
-      return await members.fetchNow(cid, { signal, onBytes })
+      return await members.fetchNow(cid, { signal, onBytes, from: access.pin.allocations })
     })
     if (bytes !== undefined) await content.indexLinks(access, { cid, bytes })
     return bytes

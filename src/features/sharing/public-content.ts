@@ -10,8 +10,9 @@ import type { AbortOptions, Clock, Logger, Startable } from '../../base/componen
 import { errorText, timeSince } from '../../base/component.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { Store } from '../../base/store/store.ts'
+import type { NameVersion } from '../../content/versions/names.ts'
 import { isVersion, versionBlocks, versionOf } from '../../content/versions/record.ts'
-import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
+import { recordKey, requestKey, versionPrefix } from '../../content/versions/syntax.ts'
 import { blockKey, mayHaveLinks, versionsOf } from '../../model/blocks/block.ts'
 import type { Block, IpfsConnector } from '../../model/blocks/connector.ts'
 import type { Pin } from '../../model/pin/pin.ts'
@@ -41,6 +42,8 @@ export interface PublicContentComponents {
   readonly store: Store
   readonly clock: Clock
   readonly log: Logger
+  /** Returns true if a pin must not be served, although it keeps its mark. @default no pin is blocked */
+  readonly isBlocked?: ((pin: Pin) => boolean) | undefined
 }
 
 /** Time between scans of the pinset, in ms. A scan indexes missed pins and removes outdated entries. */
@@ -90,10 +93,7 @@ export class PublicContent implements Startable {
     this.#tasks = new TaskGroup(components)
     this.#indexed = indexed
     this.#index = new BlockIndex(components.store, components.connector)
-    this.#names = new SharedNames(components.pinset, ({ cid, content }) => {
-      this.#enqueue(CID.parse(cid))
-      for (const listener of this.#nameListeners) listener(CID.parse(content))
-    })
+    this.#names = new SharedNames(components.pinset, (version) => this.#onNameChanged(version))
     this.#log = limitedLog(components.log, components.clock.now)
     this.#idle = new Wakeable(components.clock)
   }
@@ -171,12 +171,23 @@ export class PublicContent implements Startable {
     yield (await this.#names.all()).map(({ content }) => CID.parse(content))
   }
 
-  /** Returns true if `roots` yields the CID, and either this peer holds its content or the pin is sharded. */
+  /** Returns true if `roots` yields the CID, and this peer holds or relays its content. */
   async holds (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
-    for (const pin of await this.#namesWith(cid, options)) if (await this.#holds(pin, options)) return true
+    for (const pin of await this.#namesWith(cid, options)) {
+      if (this.relays(pin) || await this.#holds(pin, options)) return true
+    }
     const pin = await this.#publicPin(cid, serve, options)
     if (pin === undefined || (serve === 'shared' && isVersion(pin))) return false
-    return (pin.type === 'meta-pin' || await this.#holds(pin, options))
+    return this.relays(pin) || await this.#holds(pin, options)
+  }
+
+  /**
+   * Returns true if this peer passes on the blocks of a public pin from its holders. No single peer holds a sharded file,
+   * and the customer of a pinning service expects the content from the server that took the request.
+   */
+  relays (pin: Pin): boolean {
+    return pin.type === 'meta-pin'
+      || (requestKey in pin.metadata && versionOf(pin)?.author === this.#components.self.toString())
   }
 
   /** Returns true if a block is part of a public, recursive pin that this peer holds and has indexed. */
@@ -208,6 +219,18 @@ export class PublicContent implements Startable {
     if (this.#onIndexedPin !== undefined) this.#enqueue(cid)
   }
 
+  /** Indexes and reports the shared names with a prefix again. Call it when `isBlocked` changes for them. */
+  reconsider (prefix: string): void {
+    this.#tasks.spawn('reading shared names', async () => {
+      for (const version of await this.#names.all()) if (version.name.startsWith(prefix)) this.#onNameChanged(version)
+    })
+  }
+
+  #onNameChanged ({ cid, content }: NameVersion): void {
+    this.#enqueue(CID.parse(cid))
+    for (const listener of this.#nameListeners) listener(CID.parse(content))
+  }
+
   #refreshNames (): void {
     this.#tasks.spawn('reading shared names', async () => await this.#names.refresh())
   }
@@ -220,6 +243,7 @@ export class PublicContent implements Startable {
 
   async #livePin (cid: CID, { signal }: AbortOptions): Promise<Pin | undefined> {
     const pin = await this.#components.pinset.get(cid, { signal })
+    if (pin !== undefined && this.#components.isBlocked?.(pin) === true) return undefined
     // An expired pin stays in the pinset for some minutes.
     return (pin?.expireAt ?? Infinity) > this.#components.clock.now() ? pin : undefined
   }

@@ -70,7 +70,7 @@ export class BandwidthLimits {
    * Limits the blocks that are fetched from cluster peers. Each call of this method creates a separate request queue.
    */
   members (inner: MemberBlocks): MemberBlocks {
-    const gate = this.#gate()
+    const gate = this.gate()
     return {
       fetchNow: async (cid, options = {}) => await gate.run(options, async () => await inner.fetchNow(cid, options)),
       // If no peer has the block, `fetch` keeps polling for it, which would hold up the queue. `fetch` therefore
@@ -81,13 +81,14 @@ export class BandwidthLimits {
 
   /** Limits the blocks that are fetched from kubo nodes and the public network, over Bitswap or HTTP. */
   network (inner: ContentNetwork): ContentNetwork {
-    const gate = this.#gate()
+    const gate = this.gate()
     return replacing(inner, {
       fetch: async (cid, options) => await gate.run(options, async () => await inner.fetch(cid, options))
     })
   }
 
-  #gate (): FetchGate {
+  /** Creates a gate that applies the download limit to the fetches that it runs. @internal */
+  gate (): FetchGate {
     const gate = new FetchGate(this.#download)
     this.#gates.push(gate)
     return gate

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFailed, onTestFinished } from 'vitest'
+import { minVersionBytes } from '../../../src/content/versions/names.ts'
 import type { Terms } from '../../../src/features/rewards/policy.ts'
 import type { StatementJson } from '../../../src/features/rewards/statements/views.ts'
 import type { EpochJson, OverviewJson } from '../../../src/features/rewards/views.ts'
@@ -152,11 +153,11 @@ it.runIf(has('network'))(`customers keep private files with paid owners${needs('
     await expectStored(change)
   }
 
-  // Both versions count in full, plus 16 bytes for each 64 KiB, and the headers of the files and the blocks.
+  // The first version counts in full, and the second as the minimum. Add 16 bytes for each 64 KiB, and the headers of the files and the blocks.
   const { customers } = await payer.get<{ readonly customers: readonly object[] }>('/customers')
-  for (const [index, { customer, first, change }] of folders.entries()) {
+  for (const [index, { customer, first }] of folders.entries()) {
     const bytes = await customer.usedBytes()
-    const overhead = bytes - sizeOf(first) - sizeOf({ ...first, ...change })
+    const overhead = bytes - sizeOf(first) - minVersionBytes
     expect([overhead > 0, overhead < 8000], `${overhead} bytes of overhead`).toEqual([true, true])
     expect(customers[index]).toMatchObject({ owner: customer.owner, names: 1, versions: 2, bytes })
   }

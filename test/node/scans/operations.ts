@@ -73,6 +73,13 @@ const asUser = (line: string): Example => async ({ client, unique, name, send })
   return async () => await send(line, { authorization })
 }
 
+/** Sends a request about the account of a new user who has one name. */
+const onAccount = (method: string, path = ''): Example => async ({ unique, name, send }) => {
+  const owner = unique()
+  await name(`users/${owner}/a`)
+  return async () => await send(`${method} /accounts/${owner}${path}`)
+}
+
 /** The routes of other kinds of cluster, and the routes that would open a port on all addresses. */
 export const unmeasured = /^(?:rewards|raft|joinPageEnable$)/
 type Unmeasured = `rewards${string}` | `raft${string}` | 'joinPageEnable'
@@ -152,6 +159,11 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   accountFiles: asUser('GET /account/files'),
   customers: request('GET /customers'),
   customersUsage: request('GET /customers/usage'),
+  customer: onAccount('GET'),
+  customerSet: onAccount('POST'),
+  customerSuspend: onAccount('POST', '/suspension'),
+  customerResume: onAccount('DELETE', '/suspension'),
+  customerRemove: onAccount('DELETE'),
   memberList: request('GET /members/list'),
   memberMode: request('POST /members/mode', { mode: 'restricted' }),
   memberForget: request('POST /members/forget', { peers: [] }),
@@ -270,6 +282,13 @@ export const scans: Readonly<Record<string, readonly string[]>> = {
     'pinswarm unshare $SHARED'
   ],
   "It enforces the quota by adding up the owner's versions": ['an upload of a user with many names'],
+  'It reads all token files, which are ordered by ID and not by owner': [
+    'customer',
+    'customerSet',
+    'customerSuspend',
+    'customerResume',
+    'customerRemove'
+  ],
   'It rewrites a file that only an administrator changes': ['memberSet', 'a scoped token'],
   'It reads one chunk of the database, which has at most 1,000 entries': ['a page of pins']
 }

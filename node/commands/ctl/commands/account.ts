@@ -14,7 +14,7 @@ import { typedNameFinder } from '../lookup/requests.ts'
 const maxShown = 10
 
 function accountText (account: Account, checked: number, notSafe: readonly AccountFile[]): string {
-  const { owner, prefix, names, versions, bytes, maxBytes, today } = account
+  const { owner, prefix, names, versions, bytes, maxBytes, maxEntries, today } = account
   const headline = checked === 0
     ? `You have no files. Publish them under a name that begins with ${prefix}`
     : notSafe.length === 0
@@ -22,6 +22,9 @@ function accountText (account: Account, checked: number, notSafe: readonly Accou
     : `${formatCount(notSafe.length)} of your ${plural(checked, 'name')} cannot be confirmed as safe:`
   const used = (part: number, limit: number): string => `${formatBytes(part)} of ${formatBytes(limit)}`
   return [
+    ...account.suspended === true
+      ? ['This account is suspended. You can read and remove files, but not add or share any.']
+      : [],
     headline,
     ...notSafe.slice(0, maxShown).map(({ name, state }) => `  ${name} ${stateTexts[state]}`),
     ...notSafe.length > maxShown ? [`  and ${formatCount(notSafe.length - maxShown)} more`] : [],
@@ -32,7 +35,8 @@ function accountText (account: Account, checked: number, notSafe: readonly Accou
     `Stored   ${used(bytes, maxBytes)}, in ${plural(names, 'name')} with ${plural(versions, 'version')}`,
     `Today    ${used(today.bytes, today.maxBytes)}, in ${formatCount(today.uploads)} of ${
       plural(today.maxUploads, 'upload')
-    }, until midnight UTC`
+    }, until midnight UTC`,
+    ...maxEntries === undefined ? [] : [`Folders  up to ${formatCount(maxEntries)} files and folders in each`]
   ].map((line) => `${printable(line)}\n`).join('')
 }
 
@@ -77,10 +81,9 @@ export async function printAccountStatus (context: CtlContext, names: readonly s
 }
 
 export const account = command({
-  description:
-    `Shows the account of an upload token: whether its files are safe, the bytes used, the quota, and the limits of the day.
+  description: `Shows the account of an upload token: whether its files are safe, the bytes used, and its limits.
 
-Each version counts at its full size, and as at least 64 KiB. A replaced version counts until it is removed, which takes at least an hour by default. \`name rm NAME@VERSION\` frees its bytes at once.
+The oldest version of a name counts in full, and a later one by what it has added, but as at least 64 KiB. A removed file counts while a version has it. A replaced version stays until it is removed, which takes at least an hour by default. \`name rm NAME@VERSION\` frees its bytes at once.
 
 The exit code is 4 unless all names are safe.`,
   examples: [['account', 'show the usage, and whether the files are safe'], ['--enc json account', 'print JSON']],

@@ -291,21 +291,13 @@ export function explainMissing (cause: unknown, { pin }: Target, argument = ''):
 const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
   await matchNames(context, isPinswarm(context.program) ? args.filter(isName) : [])
 
-async function findTargets (context: NameContext, args: readonly string[]): Promise<readonly Target[]> {
-  const matches = await matchArguments(context, args)
-  return args.map((text) => {
-    const match = matches.get(text)
-    return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
-  })
-}
-
-/** Resolves `NAME[/path]` and `CID[/path]` to stored paths. Throws UsageError unless each has exactly one meaning. */
-export const resolveTargets = async (context: ClientContext, args: readonly string[]): Promise<readonly Target[]> =>
-  await toArray(mapInOrder(await findTargets(context, args), async (target) => await asStored(context, target)))
-
-/** Resolves the same arguments for `targetSource`. This also works with an upload token, for its own published names. */
-export async function resolveReadable (context: ReadContext, args: readonly string[]): Promise<readonly Target[]> {
-  const targets = await findTargets(context, args).catch(async (error: unknown) => {
+/** This also works with an upload token, for its own published names. */
+async function findTargets (context: NameContext & ClientContext, args: readonly string[]): Promise<readonly Target[]> {
+  return await matchArguments(context, args).then((matches) =>
+    args.map((text) => {
+      const match = matches.get(text)
+      return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
+    }), async (error: unknown) => {
     const { isForbidden, nameReader, ownNames } = await import('../../../client/upload-token.ts')
     if (!isForbidden(error) || !args.every(isName)) throw error
     const matches = await matchNames(context, args, ownNames)
@@ -322,6 +314,15 @@ export async function resolveReadable (context: ReadContext, args: readonly stri
       return { ...target, reader: nameReader(context.client, target.pin) }
     })
   })
+}
+
+/** Resolves `NAME[/path]` and `CID[/path]` to stored paths. Throws UsageError unless each has exactly one meaning. */
+export const resolveTargets = async (context: ClientContext, args: readonly string[]): Promise<readonly Target[]> =>
+  await toArray(mapInOrder(await findTargets(context, args), async (target) => await asStored(context, target)))
+
+/** Resolves the same arguments for `targetSource`. */
+export async function resolveReadable (context: ReadContext, args: readonly string[]): Promise<readonly Target[]> {
+  const targets = await findTargets(context, args)
   return await toArray(mapInOrder(targets, async (each) => await asReadable(context, each, timeoutOf(context.flags))))
 }
 

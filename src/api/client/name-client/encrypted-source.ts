@@ -64,6 +64,10 @@ async function buffered (entries: readonly UploadEntry[], { signal }: AbortOptio
   return result
 }
 
+/** With the size, a server refuses an upload that exceeds a quota before it uses any of the day's allowance. */
+const declaredSize = (source: NameSource<UploadEntries>): number | undefined =>
+  source.kind === 'path' || Symbol.asyncIterator in source.entries ? undefined : sizeOf(source.entries)
+
 /**
  * Adds the option `encryption` to `publish`. With `needsBlobs`, the files are encrypted before the request starts, and
  * otherwise while it is sent.
@@ -77,11 +81,12 @@ export const encrypting =
       if (isWhole && options.nameCipher !== undefined && options.recipientsHash === undefined) {
         throw new TypeError('`nameCipher` hides only the file names. Pass `encryption` too')
       }
-      return await publish(name, source, options)
+      return await publish(name, source, { ...options, size: options.size ?? declaredSize(source) })
     }
     if (typeof encryption?.encrypt !== 'function') {
       throw new TypeError('`encryption` must be the result of `await encryptionTo(recipients)` from pinswarm/age')
     }
+    if (source.kind === 'car') throw new TypeError('a CAR file cannot be encrypted. Pass the files instead')
     if (source.kind === 'path') {
       throw new TypeError('a CID or a path cannot be encrypted, because it is not uploaded. Pass the files instead')
     }
@@ -90,7 +95,6 @@ export const encrypting =
       return await publish(name, { ...source, entries: encryptedStream(source.entries, encryption) }, declared)
     }
     const entries = source.entries.map((entry) => encryptedEntry(entry, encryption))
-    // With the size, a server refuses an upload that exceeds a quota before it uses up the day's limit.
     const size = sizeOf(entries) ?? options.size
     return await publish(
       name,

@@ -40,9 +40,9 @@ export interface PrivateLinkClient {
   /**
    * Creates a link. The server does not store its secret, so it cannot be requested again.
    *
-   * `url` is the link to pass on. A tab always gets it, and rejects if it finds no gateway. It is missing with an upload
-   * token, and from a server that has no gateway or runs pinswarm 0.5.0 or earlier. In that case, append `urlPath` to
-   * the address of a gateway.
+   * `url` is the link to pass on. A tab always gets it, and rejects if it finds no gateway. It is missing if the server
+   * has no gateway, or runs pinswarm 0.5.0 or earlier, or 0.7.0 for an upload token. In that case, append `urlPath` to the
+   * address of a gateway.
    */
   create: (
     request: PrivateLinkRequest,

@@ -2,12 +2,13 @@
 import type { AbortOptions } from '../../../base/component.ts'
 import { asObject, asText } from '../../../base/encoding/go/json.ts'
 import { nameNotFound } from '../../../content/versions/names.ts'
+import { usersPrefix } from '../../../content/versions/syntax.ts'
 import type { Shareable } from '../../../features/sharing/titles.ts'
 import { publishedName, shareableOf } from '../../../features/sharing/titles.ts'
 import type { Identifier } from '../../../model/pin/pin.ts'
 import { shareKey } from '../../../model/pin/sharing.ts'
 import { sharingApi } from '../../definitions/sharing.ts'
-import { ApiError } from '../../errors.ts'
+import { ApiError, hasStatus } from '../../errors.ts'
 import { clientOf } from '../client-of.ts'
 import type { JsonClient } from '../json-client.ts'
 import { absent } from '../many.ts'
@@ -82,7 +83,10 @@ export async function makePrivate (client: JsonClient, pin: Shareable, options: 
   options.onUnconfirmed?.(versions[0]?.unconfirmed ?? [])
   // If the pin is still marked as shared, remove the mark directly. `unshare` does not remove it if the pin has no
   // valid version record, or if the peer runs a release that does not support names.
-  const { metadata } = await client.allocation(pin.cid, options).catch(absent) ?? {}
+  const { metadata } = await client.allocation(pin.cid, options).catch((error: unknown) =>
+    // An upload token cannot read pins, and all of its versions are valid.
+    hasStatus(error, 403) && name.startsWith(usersPrefix) ? undefined : absent(error)
+  ) ?? {}
   const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
   return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0
 }

@@ -14,6 +14,7 @@ import type { ClusterEvents } from '../../../cluster/cluster.ts'
 import { isTab, onlinePeers, profileOf } from '../../../cluster/members/peer-profile.ts'
 import { RecordExchange } from '../../../cluster/members/record-exchange.ts'
 import type { ClusterPeer } from '../../../cluster/peer.ts'
+import { isSuspended, ownerOfPin } from '../../../cluster/withdrawals/suspensions.ts'
 import { mayServe } from '../../../cluster/withdrawals/withdrawals.ts'
 import type { Access } from '../public-content.ts'
 import { LinkSet } from './link-set.ts'
@@ -125,11 +126,12 @@ export class PrivateLinks implements Startable {
    * now.
    */
   async open (token: string, options: AbortOptions = {}): Promise<(Access & { readonly link: Link }) | undefined> {
-    const { consensus, clock } = this.#peer.context
+    const { consensus, clock, withdrawals } = this.#peer.context
     const link = this.#links.get(await idOfToken(token))?.link
     if (link === undefined || this.isExpired(link)) return undefined
     const pin = await consensus.log.pinset.get(link.pin, options)
     if (pin === undefined || (pin.expireAt ?? Infinity) <= clock.now()) return undefined
+    if (isSuspended(withdrawals.records, ownerOfPin(pin))) return undefined
     const followsLinks = pin.maxDepth < 0 || pin.type === 'meta-pin'
     return followsLinks || link.path === '' ? { link, pin, followsLinks } : undefined
   }

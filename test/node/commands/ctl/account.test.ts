@@ -8,6 +8,7 @@ import { newToken } from '../../../../src/api/auth/tokens.ts'
 import { accountRoutes } from '../../../../src/api/routes/account.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { FragileStore } from '../../../chaos/simulation/fragile-store.ts'
 import { Family, Person, textsIn } from '../../folders/family.ts'
 import { LiveDisk } from '../../folders/live-disk.ts'
@@ -41,7 +42,7 @@ async function setUp ({ hasAccount = true, maxBytes = 1e7 } = {}) {
   const { peer, ipfs: { replication }, disk, life, clock } = family.member(0)
   const { token, record } = await newToken({ owner: 'ana', scopes: ['publish'], maxBytes }, 0)
   const account = accountRoutes(
-    { store: new FragileStore(disk, life), clock, consensus: peer.consensus },
+    { ...(peer as ClusterPeer).context, store: new FragileStore(disk, life), clock },
     replication.inventory
   )
   const { host } = await serveApi(createApi(peer, {

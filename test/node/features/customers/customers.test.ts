@@ -5,7 +5,8 @@ import { usageOf } from '../../../../src/features/publishing/usage.ts'
 import { testPeer } from '../../../contract/values.ts'
 import { hour, minute, startOperator } from './operator.ts'
 
-const header = 'month,prefix,byte_days,recorded_days,unrecorded_days,pending_days,unrecorded_dates\n'
+const header =
+  'month,prefix,byte_days,recorded_days,unrecorded_days,pending_days,unrecorded_dates,token_download_bytes,name_download_bytes,link_download_bytes\n'
 
 test('lists the customers who have names or valid tokens, with the largest quota', async () => {
   const { context, names, keep, addToken, run, wait } = await startOperator()
@@ -26,10 +27,10 @@ test('lists the customers who have names or valid tokens, with the largest quota
   const { code, stdout } = await run('customers', 'ls')
   expect([code, ...stdout.trim().split('\n').map((line) => line.replaceAll(/ +/g, ' '))]).toEqual([
     0,
-    'CUSTOMER NAMES VERSIONS USED QUOTA',
-    'ana 2 3 235536 2000000',
-    'ana2 1 1 65536 -',
-    'ben 0 0 0 3000000'
+    'CUSTOMER NAMES VERSIONS USED QUOTA STATE',
+    'ana 2 3 235536 2000000 active',
+    'ana2 1 1 65536 - active',
+    'ben 0 0 0 3000000 active'
   ])
   expect(JSON.parse((await run('--enc', 'json', 'customers', 'ls')).stdout)).toMatchObject({
     customers: [{ ...await usageOf(context.consensus.log.pinset, 'users/ana/'), max_bytes: 2e6, tokens: 2 }, {}, {}],
@@ -48,7 +49,7 @@ test('a complete month has one sample per day, and an owner cannot become a form
   await wakeOn('2127-03-01')
   expect(await run('customers', 'usage', '--month', '2127-02')).toEqual({
     code: 0,
-    stdout: `${header}2127-02,users/-1-a1/,2000000,28,0,0,\n2127-02,users/007/,1260000,28,0,0,\n`,
+    stdout: `${header}2127-02,users/-1-a1/,2000000,28,0,0,,0,0,0\n2127-02,users/007/,1260000,28,0,0,,0,0,0\n`,
     stderr: ''
   })
   expect(await run('customers', 'usage', '--month', '2127-2')).toMatchObject({ code: 1, stdout: '' })
@@ -59,7 +60,7 @@ test('days that were slept through or damaged are stated, even without customers
   setTime('2127-01-02T12:00')
   expect(await run('customers', 'usage')).toEqual({
     code: 1,
-    stdout: `${header}2127-01,,,0,1,30,2127-01-01\n`,
+    stdout: `${header}2127-01,,,0,1,30,2127-01-01,,,\n`,
     stderr: expect.stringContaining('has no sample yet')
   })
   await keep('users/ana/a', 100_000)
@@ -74,7 +75,7 @@ test('days that were slept through or damaged are stated, even without customers
   await store.batch([{ type: 'put', key, value: new TextEncoder().encode(damaged) }])
   expect(await run('customers', 'usage')).toEqual({
     code: 1,
-    stdout: `${header}2127-01,users/ana/,200000,2,3,26,2127-01-01 2127-01-03 2127-01-04\n`,
+    stdout: `${header}2127-01,users/ana/,200000,2,3,26,2127-01-01 2127-01-03 2127-01-04,0,0,0\n`,
     stderr: expect.stringMatching(
       /leave out its last 26 days[^]*lack 3 days that this machine did not record.* them\n$/
     )
@@ -171,7 +172,7 @@ test('the history is bounded, and sums beyond 2^53 are exact', async () => {
   const { store, setTime, january } = await startOperator()
   const samples = new Samples(store)
   const dates = Array.from({ length: maxSamples + 2 }, (_, day) => dateOf(Date.parse('2127-01-01') + day * dayLength))
-  for (const date of dates) await samples.put(date, new Map([['ana', 2n ** 52n + 1n]]))
+  for (const date of dates) await samples.put(date, { bytes: new Map([['ana', 2n ** 52n + 1n]]), sent: new Map() })
   expect(await samples.dates()).toEqual(dates.slice(2))
   setTime('2128-03-01T12:00')
   expect((await january()).rows).toEqual([`users/ana/ ${29n * (2n ** 52n + 1n)}`])

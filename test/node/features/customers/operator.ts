@@ -13,6 +13,7 @@ import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { type Clock, silentLogger, startAll, stopAll } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { ClusterPeer } from '../../../../src/cluster/peer.ts'
+import { Downloads } from '../../../../src/features/customers/downloads.ts'
 import { ManualClock } from '../../../contract/values.ts'
 import { EditingCluster } from '../../../src/features/editing/editing-cluster.ts'
 import { runInProcess } from '../../commands/run-in-process.ts'
@@ -28,7 +29,9 @@ export async function startOperator () {
   let offset = Date.parse('2127-01-01T12:00Z')
   const clock: Clock = { now: () => timers.now() + offset, monotonic: timers.now, sleep: timers.sleep }
   const log = { ...silentLogger.forComponent('customers'), warn: vi.fn() }
-  const attach = () => attachCustomers({ ...context, clock, log }, { store, folder })
+  const downloads = new Downloads(store)
+  const attach = () =>
+    attachCustomers({ ...context, clock, log }, { store, folder, downloads, names: undefined, outside: undefined })
   const { routes = [], services: first = [] } = attach()
   let services = first
   await startAll(services)
@@ -36,7 +39,7 @@ export async function startOperator () {
 
   const tokens = tokenGate(tokensOf(folder, log))
   const login = loginWith({ root: 'password' })
-  const api = createApi(peer, { routes: [...nameRoutes, ...routes], clock, tokens, login })
+  const api = createApi(peer, { routes: [...nameRoutes, ...routes], clock, tokens, login, onSent: downloads.count })
   const { host } = await serveApi(api)
   const { names } = new ClusterClient({
     transport: localTransport(api),
@@ -59,6 +62,7 @@ export async function startOperator () {
   return {
     context,
     store,
+    downloads,
     log,
     names,
     run,

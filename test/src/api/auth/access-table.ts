@@ -62,7 +62,7 @@ export const restTable: readonly Row[] = [
     GET /monitor/metrics/:name, GET /health/retained, GET /health/connection,
     GET /sync, GET /storage, GET /openapi.json, GET /events,
     GET /ipfs/:path, HEAD /ipfs/:path, GET /pinset/blocks/:cid, GET /pinset/removed, GET /members/list,
-    GET /sharing, GET /raft, GET /raft/barrier, GET /health/inventory, GET /health/files,
+    GET /raft, GET /raft/barrier, GET /health/inventory, GET /health/files,
     GET /health/inventory/files, GET /health/replication, GET /health/replication/pins, GET /peers/:peer/drain,
     GET /rewards, GET /rewards/summary, GET /rewards/peers/:peer, GET /rewards/epochs/:epoch,
     GET /rewards/epochs/:epoch/records, GET /rewards/epochs/:epoch/file, GET /rewards/peers/:peer/balance,
@@ -72,7 +72,7 @@ export const restTable: readonly Row[] = [
     GET /sharing/unreached
   `
   ),
-  row([...open, ...users, 'read', 'prefix'], 'POST /sharing/parents'),
+  row([...open, ...users, 'read', 'prefix', 'upload and share'], 'POST /sharing/parents'),
   // Reads of names, which limit an upload token to its own.
   row(
     [...readers, ...uploaders],
@@ -122,7 +122,7 @@ export const restTable: readonly Row[] = [
   row(
     [...readers, 'upload and share'],
     `
-    GET /sharing/links
+    GET /sharing, GET /sharing/links
   `
   ),
   row(
@@ -176,17 +176,19 @@ export const restTable: readonly Row[] = [
     POST /members/:peer, POST /settings, DELETE /settings/bin,
     POST /settings/webhook/test, GET /settings/tokens, POST /settings/tokens, DELETE /settings/tokens/:id,
     POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page,
-    POST /sharing/ipns, DELETE /sharing/ipns/:address, GET /customers, GET /customers/usage
+    POST /sharing/ipns, DELETE /sharing/ipns/:address, GET /customers, GET /customers/usage,
+    GET /accounts/:owner, POST /accounts/:owner, DELETE /accounts/:owner, POST /accounts/:owner/suspension,
+    DELETE /accounts/:owner/suspension
   `
   )
 ]
 
 export const pinsvcTable: readonly Row[] = [
   row(everyone, 'GET /health'),
-  row([...readers, jwt], 'GET /pins, GET /pins/:requestid'),
-  row(writers('pin', jwt), 'POST /pins'),
-  row(writers(jwt), 'POST /pins/:requestid'),
-  row(writers('unpin', jwt), 'DELETE /pins/:requestid'),
+  row([...readers, jwt, ...uploaders], 'GET /pins, GET /pins/:requestid'),
+  row(writers('pin', jwt, ...uploaders), 'POST /pins'),
+  row(writers(jwt, ...uploaders), 'POST /pins/:requestid'),
+  row(writers('unpin', jwt, ...uploaders), 'DELETE /pins/:requestid'),
   row(['password', 'password from an allowed page', jwt], 'POST /token')
 ]
 

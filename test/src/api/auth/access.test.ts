@@ -14,6 +14,7 @@ import type { RestRoute } from '../../../../src/api/routes/route.ts'
 import type { Api, ServiceOptions } from '../../../../src/api/service.ts'
 import { testCid } from '../../../contract/values.ts'
 import { MemoryCluster } from '../memory-cluster.ts'
+import { startService } from '../pinsvc/service.ts'
 import { serverEndpoints } from '../server-endpoints.ts'
 import { type CallerName, callerNames, pinsvcTable, proxyTable, restTable } from './access-table.ts'
 
@@ -110,7 +111,8 @@ test('the REST API admits the callers of the table', async () => {
 })
 
 test('the Pinning Service API admits the callers of the table', async () => {
-  const create = (options: ServiceOptions): Api => createPinsvcApi(new MemoryCluster(), options)
+  const { requests } = await startService()
+  const create = (options: ServiceOptions): Api => createPinsvcApi(new MemoryCluster(), { ...options, requests })
   expect(await admitted([...pinsvcRoutes, ['POST', '/token']], create)).toEqual(expected(pinsvcTable))
 })
 

@@ -8,6 +8,7 @@ import { newToken, type TokenRecord } from '../../../../src/api/auth/tokens.ts'
 import { ClusterClient, localTransport, type UploadEntry } from '../../../../src/api/client.ts'
 import { accountRoutes } from '../../../../src/api/routes/account.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
+import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { candidates } from '../../../../src/pinset/reader/candidates.ts'
 import { beginningPrefix } from '../../../../src/pinset/reader/pin-view.ts'
 import { collect } from '../../../contract/values.ts'
@@ -27,7 +28,7 @@ async function setUp (servers = 1) {
   const api = createApi(peer, {
     login: loginWith({ root: 'password' }),
     tokens: tokenGate({ find: async (id) => records.get(id) }),
-    routes: [...nameRoutes, ...accountRoutes({ store, clock: cluster.clock, consensus: peer.consensus }, inventory)]
+    routes: [...nameRoutes, ...accountRoutes({ ...(peer as ClusterPeer).context, store }, inventory)]
   })
   const transport = localTransport(api)
   async function user (owner: string, maxBytes = 1_000_000) {
@@ -64,6 +65,7 @@ test('reports the usage that the quota counts, and the limits of the day', async
     versions: 2,
     bytes: 165_536,
     maxBytes: 1_000_000,
+    maxEntries: 100_000,
     today: { uploads: 2, maxUploads: 1000, bytes: 100_010, maxBytes: 2_000_000, resetsAt }
   })
   await expect(admin.account.get()).rejects.toMatchObject({ code: 400 })
@@ -185,32 +187,4 @@ test('uploads, removes and moves paths in its own names', async () => {
   const { version } = await ana.publish(name, { ...edit(file('c')), remove: ['b'], move: [{ from: 'a', to: 'd/a' }] })
   const sizeOf = async (path: string) => await ana.names.read(version, { path }).then(({ size }) => size, () => 'none')
   expect(await Promise.all(['a', 'b', 'c', 'd/a', 'kept'].map(sizeOf))).toEqual(['none', 'none', 1, 2, 3])
-})
-
-test('the limits on entries, depth and length apply to the folder that results from an edit', async () => {
-  const { ana } = await setUp()
-  const deep = `${'d/'.repeat(15)}file`
-  await ana.publish(name, folder(file(deep), ...Array.from({ length: 981 }, (_, index) => file(`many/${index}`))))
-  for (
-    const [source, message] of [
-      [edit(file('a'), file('b')), 'a folder can have at most 1000'],
-      [edit(file('new/a')), 'a folder can have at most 1000'],
-      [{ kind: 'edit', move: [{ from: 'd', to: 'many/d' }] }, 'a path in a folder'],
-      [{ kind: 'edit', move: [{ from: 'd', to: 'x'.repeat(1020) }] }, 'a path in a folder'],
-      [{ kind: 'edit', remove: Array.from({ length: 1001 }, String) }, 'an edit can have at most 1000']
-    ] as const
-  ) {
-    await expect(ana.names.publish(name, source)).rejects
-      .toMatchObject({ errorCode: 'forbidden', message: expect.stringContaining(message) as string })
-  }
-  await ana.publish(name, { ...edit(file('a'), file('b')), remove: ['many/0'] })
-})
-
-test('the quota counts an edited version in full', async () => {
-  const { ana } = await setUp()
-  await ana.publish(name, folder(file('large', 400_000)))
-  await ana.publish(name, edit(file('small')))
-  const { bytes, today } = await ana.account.get()
-  expect([Math.round(bytes / 1000), Math.round(today.bytes / 1000)]).toEqual([800, 400])
-  await expect(ana.names.publish(name, edit(file('more')))).rejects.toMatchObject({ errorCode: 'quota_exceeded' })
 })

@@ -11,6 +11,8 @@ import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { prefixRange } from '../../../../src/base/store/store.ts'
 import { readNames } from '../../../../src/content/versions/reader.ts'
+import { saveSettings } from '../../../../src/features/publishing/account-limits.ts'
+import { each } from '../../../contract/ipfs-connector.ts'
 import { collect } from '../../../contract/values.ts'
 import { EditingCluster } from '../../features/editing/editing-cluster.ts'
 
@@ -105,12 +107,16 @@ test('reads its own files, folders and earlier versions', async () => {
 })
 
 test('publishes only bounded uploads with the default settings', async () => {
-  const { ana, peer } = await setUp()
+  const { ana, peer, cluster } = await setUp()
   const { version } = await ana.publish('users/ana/a', [new File(['a'], 'a')])
+  await saveSettings(cluster.at(0).store, 'ana', { maxEntries: 1000 })
+  await expect(ana.publish('users/ana/b', { kind: 'path', path: version.content })).rejects.toMatchObject({
+    errorCode: 'forbidden'
+  })
   const folder = (path: string): UploadEntry => ({ kind: 'directory', path })
   for (
     const content of [
-      { kind: 'path', path: version.content },
+      { kind: 'path', path: `${version.content}/a` },
       Array.from({ length: 1001 }, (_, index) => folder(`${index}`)),
       [folder('a/'.repeat(17))],
       [folder('a'.repeat(1025))]
@@ -189,8 +195,9 @@ test('refused uploads count against the daily bytes, also after a restart, unles
   const store = new MemoryStore()
   const before = await setUp(store)
   const large = new Uint8Array(2_000_000)
-  for (const size of [large.length, large.length, undefined, undefined]) {
-    await expect(before.ana.publish('users/ana/a', large, { size })).rejects.toMatchObject(quotaError('quota'))
+  const streamed = () => fileOf(each([large]))
+  for (const content of [large, new File([large], 'a'), large, streamed(), streamed()]) {
+    await expect(before.ana.publish('users/ana/a', content)).rejects.toMatchObject(quotaError('quota'))
   }
   await before.peer.stop()
   const { ana, user, cluster } = await setUp(store)
@@ -208,7 +215,7 @@ test('an owner can send 1,000 uploads per day', async () => {
   const value = new TextEncoder().encode(`${Math.floor(cluster.clock.now() / 86_400_000)} 999 0`)
   await store.batch([{ type: 'put', key: '/names/daily/users%2Fana%2F', value }])
   await ana.publish('users/ana/a', 'a')
-  await expect(ana.publish('users/ana/b', 'b')).rejects.toMatchObject(quotaError('1000 uploads'))
+  await expect(ana.publish('users/ana/b', 'b')).rejects.toMatchObject(quotaError('1,000 uploads'))
 })
 
 test('deletes the daily count of an owner after that day', async () => {

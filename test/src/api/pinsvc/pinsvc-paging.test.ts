@@ -4,15 +4,13 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { expect, test } from 'vitest'
-import { globalPinInfoToJson } from '../../../../src/api/json/status.ts'
 import { createdOf, parseCreated } from '../../../../src/api/pinsvc/created.ts'
 import { Newest } from '../../../../src/api/pinsvc/newest.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
-import { encodeJson } from '../../../../src/base/encoding/go/json.ts'
-import type { GlobalPinInfo } from '../../../../src/model/pin/pin-info.ts'
-import type { TrackerStatus } from '../../../../src/model/pin/status.ts'
-import { matchesFilter } from '../../../../src/model/pin/status.ts'
-import { alpha, beta, MemoryCluster } from '../memory-cluster.ts'
+import { type Status, statuses } from '../../../../src/api/pinsvc/status.ts'
+import { pinWith } from '../../../../src/model/pin/pin.ts'
+import { MemoryCluster } from '../memory-cluster.ts'
+import { inventoryOf } from './inventory.ts'
 
 const begin = Date.parse('2026-11-25T12:00:00Z')
 const cidOf = (index: number): CID =>
@@ -22,8 +20,7 @@ interface PinSpec {
   readonly second: number
   readonly name: string
   readonly app: string
-  readonly alpha: TrackerStatus
-  readonly beta: TrackerStatus
+  readonly status: Status
 }
 interface PinStatus {
   readonly requestid: string
@@ -36,80 +33,25 @@ interface Results {
   readonly results: readonly PinStatus[]
 }
 
-const trackerStatus = fc.constantFrom<TrackerStatus>(
-  'pinned',
-  'pinning',
-  'pin_queued',
-  'pin_error',
-  'unpinned',
-  'remote',
-  'unexpectedly_unpinned',
-  'cluster_error'
-)
 const pins = fc.array(
   fc.record({
     second: fc.nat(3),
     name: fc.constantFrom('', 'Anna', 'anna', 'Hannah', 'Bert'),
     app: fc.constantFrom('', 'x', 'y'),
-    alpha: trackerStatus,
-    beta: trackerStatus
+    status: fc.constantFrom(...statuses)
   }),
   { maxLength: 40 }
 )
 
-const infoOf = (given: PinSpec, index: number): GlobalPinInfo => {
-  const short = (status: TrackerStatus) => ({
-    peerName: '',
-    ipfsAddresses: [],
-    status,
-    timestamp: begin,
-    error: '',
-    attemptCount: 0,
-    priorityPin: false
-  })
-  return {
-    cid: cidOf(index),
-    name: given.name,
-    allocations: [],
-    origins: [],
-    created: begin + given.second * 1000,
-    metadata: given.app === '' ? {} : { app: given.app },
-    peerMap: new Map([[alpha.toString(), short(given.alpha)], [beta.toString(), short(given.beta)]])
-  }
-}
-
-/**
- * Creates an API that serves the given pin statuses, and returns a function that calls `GET /pins` on it. Like a real
- * tracker, the mock omits statuses that do not match the filter.
- */
-function createLister (infos: readonly GlobalPinInfo[]) {
+/** Creates an API that has these pins, and returns a function that calls `GET /pins` on it. */
+function createLister (given: readonly PinSpec[]) {
   const cluster = new MemoryCluster()
-  cluster.statusLines = async function* (filter) {
-    for (const info of infos) {
-      const peers = [...info.peerMap].filter(([, { status }]) => matchesFilter(status, filter))
-      if (peers.length > 0) yield [encodeJson(globalPinInfoToJson({ ...info, peerMap: new Map(peers) }))]
-    }
+  for (const [index, { name, second, app }] of given.entries()) {
+    const pin = pinWith(cidOf(index), { name, metadata: app === '' ? {} : { app } })
+    cluster.pinset.set(pin.cid.toString(), { ...pin, timestamp: begin + second * 1000 })
   }
-  cluster.status = async (cid) =>
-    infos.find((info) => info.cid.equals(cid))
-      ?? {
-        cid,
-        name: '',
-        allocations: [],
-        origins: [],
-        created: begin,
-        metadata: {},
-        peerMap: new Map([[alpha.toString(), {
-          peerName: '',
-          ipfsAddresses: [],
-          status: 'unpinned',
-          timestamp: begin,
-          error: '',
-          attemptCount: 0,
-          priorityPin: false
-        }]])
-      }
-  const api = createPinsvcApi(cluster)
+  const statusOf = new Map(given.map(({ status }, index) => [cidOf(index).toString(), status]))
+  const api = createPinsvcApi(cluster, { inventory: inventoryOf((cid) => statusOf.get(cid) ?? 'queued') })
   return async (query: Readonly<Record<string, string>>): Promise<Results> => {
     const { response } = await api.fetch({
       method: 'GET',
@@ -121,19 +63,6 @@ function createLister (infos: readonly GlobalPinInfo[]) {
     expect(response.status).toBe(200)
     return await response.json() as Results
   }
-}
-
-const statusOf = ({ alpha: one, beta: two }: PinSpec): string | undefined => {
-  const has = (...words: readonly TrackerStatus[]): boolean => words.some((each) => each === one || each === two)
-  return has('pin_error', 'cluster_error')
-    ? 'failed'
-    : has('pin_queued', 'unexpectedly_unpinned')
-    ? 'queued'
-    : has('pinning')
-    ? 'pinning'
-    : has('pinned')
-    ? 'pinned'
-    : undefined
 }
 
 const query = fc.record(
@@ -171,12 +100,10 @@ test('lists the matching pins newest first, with their total count', async () =>
       const wanted = given.map((pin, index) => ({
         ...pin,
         requestid: cidOf(index).toString(),
-        created: createdOf(new Date(begin + pin.second * 1000).toISOString(), cidOf(index).toString()),
-        status: statusOf(pin)
+        created: createdOf(new Date(begin + pin.second * 1000).toISOString(), cidOf(index).toString())
       }))
         .filter(({ requestid, name, app, created, status }) =>
-          status !== undefined
-          && (params.status === undefined || params.status.split(',').includes(status))
+          (params.status === undefined || params.status.split(',').includes(status))
           && (params.name === undefined || matchesName(name, params.name, params.match))
           && (params.before === undefined || Date.parse(created) < Date.parse(params.before))
           && (params.after === undefined || Date.parse(created) >= Date.parse(params.after))
@@ -184,7 +111,7 @@ test('lists the matching pins newest first, with their total count', async () =>
           && (params.meta === undefined || params.meta === '{}' || (params.meta === '{"app":"x"}' && app === 'x'))
         )
         .toSorted((a, b) => a.created > b.created ? -1 : 1)
-      const { count, results } = await createLister(given.map(infoOf))(params)
+      const { count, results } = await createLister(given)(params)
       const limit = Number(params.limit ?? 10)
       expect(count).toBe(wanted.length)
       expect(results.map(({ requestid, status, created }) => ({ requestid, status, created }))).toEqual(
@@ -198,7 +125,7 @@ test('lists the matching pins newest first, with their total count', async () =>
     }),
     {
       numRuns: 300,
-      examples: [[[{ second: 0, name: 'Hannah', app: '', alpha: 'pinned', beta: 'pinned' }], { match: 'iexact' }]]
+      examples: [[[{ second: 0, name: 'Hannah', app: '', status: 'pinned' }], { match: 'iexact' }]]
     }
   )
 })
@@ -214,8 +141,7 @@ test('returns every pin exactly once when paging with nanosecond or millisecond 
         const list = createLister(
           Array.from(
             { length: many },
-            (_, index) =>
-              infoOf({ second: index % (seconds + 1), name: '', app: '', alpha: 'pinned', beta: 'remote' }, index)
+            (_, index) => ({ second: index % (seconds + 1), name: '', app: '', status: 'pinned' })
           )
         )
         const seen: string[] = []

@@ -8,6 +8,7 @@ import type { ServiceOptions } from '../../../../src/api/service.ts'
 import { InsufficientAllocationsError } from '../../../../src/base/errors.ts'
 import { candidates } from '../../../contract/rest-api-cases.ts'
 import { abortAfterNextPin, alpha, beta, MemoryCluster } from '../memory-cluster.ts'
+import { inventoryOf } from './inventory.ts'
 
 const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'
 const other = 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq'
@@ -38,7 +39,7 @@ interface PinResults {
 function setup (options: ServiceOptions = {}) {
   const cluster = new MemoryCluster()
   cluster.now = () => Date.parse(`${at}.750Z`)
-  const api = createPinsvcApi(cluster, options)
+  const api = createPinsvcApi(cluster, { inventory: inventoryOf(() => 'pinned'), ...options })
   const call = async (method: string, path: string, body?: BodyInit | object, headers: Record<string, string> = {}) => {
     const bytes = body === undefined
       ? null
@@ -179,34 +180,6 @@ test('completes a replacement even if the client disconnects', async () => {
     signal: abortSignal
   })
   expect([...cluster.pinset.keys()]).toEqual([other])
-})
-
-test('maps tracker statuses to API statuses, and reports a lost copy as queued', async () => {
-  const { cluster, call } = setup()
-  await call('POST', '/pins', { cid })
-  const reported = {
-    pin_error: 'failed',
-    unpin_error: 'failed',
-    cluster_error: 'failed',
-    pin_queued: 'queued',
-    unexpectedly_unpinned: 'queued',
-    pinning: 'pinning',
-    pinned: 'pinned'
-  } as const
-  for (const [trackerStatus, status] of Object.entries(reported)) {
-    cluster.statusOfPins = trackerStatus as keyof typeof reported
-    expect((await call('GET', `/pins/${cid}`)).json(), trackerStatus).toMatchObject({ status })
-    for (const filter of ['failed', 'queued', 'pinning', 'pinned']) {
-      expect((await call('GET', `/pins?status=${filter}`)).json(), `${trackerStatus} ${filter}`).toMatchObject({
-        count: filter === status ? 1 : 0
-      })
-    }
-  }
-  for (const trackerStatus of ['unpinned', 'unpinning', 'remote', 'sharded', 'unpin_queued'] as const) {
-    cluster.statusOfPins = trackerStatus
-    expect((await call('GET', `/pins/${cid}`)).status, trackerStatus).toBe(404)
-    expect((await call('GET', '/pins')).json(), trackerStatus).toEqual({ count: 0, results: [] })
-  }
 })
 
 test('returns the IPFS addresses of the allocated peers as delegates', async () => {

@@ -110,7 +110,7 @@ describe('a server', () => {
     const deep = (depth: number) => ({ [hidden(Array(depth).fill('x'.repeat(255)).join('/'))]: sealed('a') })
     const { version } = await run(calls.publish('users/ann/n', folder(deep(4)), hiding))
     expect(version).toMatchObject({ ...hiding, content: (await added(deep(4))).cid.toString() })
-    await expect(run(calls.publish('users/ann/n', folder(deep(5)), hiding))).rejects.toThrow('1024 characters')
+    await expect(run(calls.publish('users/ann/n', folder(deep(5)), hiding))).rejects.toThrow('1,024 characters')
   })
 })
 

@@ -30,8 +30,14 @@ import { useAction } from './section.tsx'
 
 const maxShown = 20
 
-const quotaText = ({ maxBytes, tokens }: Customer): string =>
-  tokens === 0 ? 'No token' : maxBytes === undefined ? 'No limit' : formatBytes(Number(maxBytes))
+const quotaText = ({ maxBytes, tokens, suspended }: Customer): string =>
+  suspended === true
+    ? 'Suspended'
+    : tokens === 0
+    ? 'No token'
+    : maxBytes === undefined
+    ? 'No limit'
+    : formatBytes(Number(maxBytes))
 
 const columns: ReadonlyArray<Column<Customer>> = [
   {

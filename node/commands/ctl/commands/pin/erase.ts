@@ -5,7 +5,7 @@ import { asList, asObject, asText } from '../../../../../src/base/encoding/go/js
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../../src/base/format-list.ts'
 import type { NameVersion } from '../../../../../src/content/versions/names.ts'
-import { command, UsageError } from '../../command.ts'
+import { command, type CtlContext, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToErase, versionsKeeping } from '../../lookup/removed-pins.ts'
@@ -28,6 +28,34 @@ const sharedNote =
 const trashNote =
   'Folders that merge may still have the files, also in .pinswarm/trash. To empty that, run "get --update --empty-trash" in each.\n'
 
+/** Erases removed pins, and prints the result of each. Throws if any content may remain. */
+export async function erase (context: CtlContext, cids: readonly string[]): Promise<void> {
+  const { client, err, signal } = context
+  const keeping = await versionsKeeping(context, cids)
+  let incomplete = 0
+  const reasons = new Set<string | undefined>()
+  const format = (result: JsonObject): string => {
+    const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
+    if (outcome !== 'erased' && outcome !== 'absent') incomplete++
+    for (const copy of asList(result['remaining'], 'remaining')) {
+      const [peer, name, reason, message] = ['peer', 'name', 'reason', 'message'].map((key) =>
+        asText(asObject(copy, 'remaining')[key], key)
+      )
+      reasons.add(reason)
+      const versions = keeping.get(cid) ?? []
+      const text = reason === 'shared' && versions.length > 0 ? keptText(versions) : message
+      err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${text}`)}\n`)
+    }
+    return `${cid} | ${labels[outcome] ?? outcome}`
+  }
+  const results = supported(client.pinErase(cids, { signal }), 'erase files')
+  const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
+  const isOnlyShared = left === incomplete && reasons.size === 1 && reasons.has('shared')
+  if (isOnlyShared) err(sharedNote)
+  if (keeping.size > 0) err(trashNote)
+  if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
+}
+
 export const pinErase = command({
   usage: '<NAME|CID>…',
   description:
@@ -42,31 +70,8 @@ Local folders keep their files. A folder that merges also keeps replaced ones in
   examples: [['pin erase QmT78z…', 'erase a removed file']],
   flags: {},
   run: async (context) => {
-    const { client, args, err, signal } = context
+    const { args } = context
     if (args.length === 0) throw new UsageError('give a CID. To see the removed files, use "pin restore --list"')
-    const cids = await cidsToErase(context, args)
-    const keeping = await versionsKeeping(context, cids)
-    let incomplete = 0
-    const reasons = new Set<string | undefined>()
-    const format = (result: JsonObject): string => {
-      const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
-      if (outcome !== 'erased' && outcome !== 'absent') incomplete++
-      for (const copy of asList(result['remaining'], 'remaining')) {
-        const [peer, name, reason, message] = ['peer', 'name', 'reason', 'message'].map((key) =>
-          asText(asObject(copy, 'remaining')[key], key)
-        )
-        reasons.add(reason)
-        const versions = keeping.get(cid) ?? []
-        const text = reason === 'shared' && versions.length > 0 ? keptText(versions) : message
-        err(`${printable(`${cid} may remain on ${name === '' ? peer : `${name} (${peer})`}: ${text}`)}\n`)
-      }
-      return `${cid} | ${labels[outcome] ?? outcome}`
-    }
-    const results = supported(client.pinErase(cids, { signal }), 'erase files')
-    const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
-    const isOnlyShared = left === incomplete && reasons.size === 1 && reasons.has('shared')
-    if (isOnlyShared) err(sharedNote)
-    if (keeping.size > 0) err(trashNote)
-    if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
+    await erase(context, await cidsToErase(context, args))
   }
 })

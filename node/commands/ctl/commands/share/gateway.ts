@@ -3,6 +3,8 @@ import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { gatewayAudience, gatewayContent } from '../../../../../src/api/client/sharing/share-links.ts'
 import { gatewayApi } from '../../../../../src/api/definitions/gateway.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import { usersPrefix } from '../../../../../src/content/versions/syntax.ts'
+import { usesUploadToken } from '../../../../client/upload-token.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
 import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
@@ -25,6 +27,9 @@ export async function enableGateway (
   isConfirmed: boolean
 ): Promise<SharingInfo> {
   const calls = gatewayCalls(context, info)
+  if (await usesUploadToken(context, usersPrefix)) {
+    throw new UsageError('nothing was shared, because this server has no gateway. Ask its operator to turn one on')
+  }
   const state = await calls.gateway()
   if (state.enabled) return info
   const { summary, titles } = gatewayContent(state)

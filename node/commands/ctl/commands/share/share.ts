@@ -19,7 +19,7 @@ import { formatCount, plural } from '../../../../../src/base/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import type { Infer } from '../../../../../src/base/encoding/json-codec.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
-import { versionPrefix } from '../../../../../src/content/versions/syntax.ts'
+import { usersPrefix, versionPrefix } from '../../../../../src/content/versions/syntax.ts'
 import { versionId } from '../../../../../src/content/versions/version-ids.ts'
 import {
   contains,
@@ -29,6 +29,7 @@ import {
   titleOf
 } from '../../../../../src/features/sharing/titles.ts'
 import { shareKey } from '../../../../../src/model/pin/sharing.ts'
+import { usesUploadToken } from '../../../../client/upload-token.ts'
 import type { CtlContext } from '../../command.ts'
 import { command, ifGiven, isForPerson, optional, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../flags/duration.ts'
@@ -77,8 +78,10 @@ async function listPublic (context: CtlContext, info: SharingInfo): Promise<void
     const url = siteAddress(publishedName({ cid, name }), info)?.url ?? shareLink(info, { cid, name })
     await out.value({ cid, name, url }, () => `${printable(`${url} | ${publishedName({ cid, name }) ?? name}`)}\n`)
   }
-  let hasNames = false
-  for await (const pin of client.allocations({ filter: 'all', signal })) {
+  // An upload token has nothing but names.
+  const isCustomer = await usesUploadToken(context, usersPrefix)
+  let hasNames = isCustomer
+  for await (const pin of isCustomer ? [] : client.allocations({ filter: 'all', signal })) {
     if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] !== pin['cid']) continue
     const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
     // A replaced version is still marked as shared in its metadata, but a peer that supports private links no longer
@@ -178,7 +181,7 @@ of its repository, or the text of PrivKey in it. Only the key is sent. For anoth
 keystore, which import-kubo names, or an exported file. The repository is usually ~/.ipfs, or %USERPROFILE%\\.ipfs on
 Windows. Afterwards, stop kubo, so that it no longer republishes the old record.
 
-A scoped token needs the scopes read and share, and for public links also pin. kubo publishes everything that it
+A scoped token needs the scopes read and share, and for public links also pin. An upload token needs share. kubo publishes everything that it
 stores, independently of this command.`,
   examples: [
     ['share --expire-in 7d photos/beach.jpg', 'create a private link to one photo'],

@@ -13,7 +13,7 @@ import { errorText } from '../../../../../src/base/component.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { segmentsOf } from '../../../../../src/content/sites/redirects.ts'
-import { sitePrefix } from '../../../../../src/content/versions/syntax.ts'
+import { sitePrefix, versionPrefix } from '../../../../../src/content/versions/syntax.ts'
 import { type Shareable, shareableOf } from '../../../../../src/features/sharing/titles.ts'
 import { pinOf } from '../../../../client/named-pins.ts'
 import { wrap } from '../../../cli/wrap.ts'
@@ -61,9 +61,11 @@ async function linkedName ({ client, signal }: CtlContext, text: string): Promis
 export async function targetsOf (context: CtlContext, args: readonly string[]): Promise<readonly Shareable[]> {
   const linked = await Promise.all(args.map(async (text) => await linkedName(context, text)))
   const others: Shareable[] = []
-  for (const { path } of await resolveTargets(context, args.filter((_, at) => linked[at] === undefined))) {
+  for (const { path, pin } of await resolveTargets(context, args.filter((_, at) => linked[at] === undefined))) {
     const [, , root = '', ...segments] = path.split('/')
-    const { cid, name } = await pinOf(context, parseCid(root))
+    const { cid, name } = pin?.version?.cid === root
+      ? { cid: root, name: versionPrefix + pin.version.name }
+      : await pinOf(context, parseCid(root))
     others.push({ cid, name, path: segments.join('/') })
   }
   return linked.flatMap((target) => target ?? others.shift() ?? [])

@@ -73,7 +73,7 @@ export async function vault ({ hidesNames = false } = {}) {
     const { token, record } = await newToken(grant, 0)
     const tokens = tokenGate({ find: async () => await Promise.resolve(record) })
     const account = accountRoutes(
-      { store: new MemoryStore(), clock: cluster.clock, consensus: peer.consensus },
+      { ...(peer as ClusterPeer).context, store: new MemoryStore() },
       tools.replication.inventory
     )
     const api = createApi(peer, {

@@ -10,21 +10,22 @@ import { table } from '../format/table.ts'
 
 function customerTable (customers: readonly Customer[], isPlain: boolean): string {
   const size = isPlain ? formatBytes : String
-  const rows = customers.map(({ owner, names, versions, bytes, maxBytes }) => [
+  const rows = customers.map(({ owner, names, versions, bytes, maxBytes, suspended }) => [
     owner,
     String(names),
     String(versions),
     size(bytes),
-    maxBytes === undefined ? '-' : size(maxBytes)
+    maxBytes === undefined ? '-' : size(maxBytes),
+    suspended === true ? 'suspended' : 'active'
   ])
-  return [...table(['CUSTOMER', 'NAMES', 'VERSIONS', 'USED', 'QUOTA'], rows)].join('')
+  return [...table(['CUSTOMER', 'NAMES', 'VERSIONS', 'USED', 'QUOTA', 'STATE'], rows)].join('')
 }
 
 export const ls = command({
   description: `Lists everyone who has names under users/OWNER/, or a valid upload token of the contacted machine.
 
-USED is the figure that the quota limits: each version counts at its full size, and as at least 64 KiB. QUOTA is the
-largest one among that machine's valid tokens, or "-" if it has none. Piped output shows both in bytes.
+USED is the figure that the quota limits: a name's oldest version counts in full, and a later one by what it has added,
+but as at least 64 KiB. QUOTA is that of \`customers set\`, or else the largest one among that machine's valid tokens. Piped output shows both in bytes.
 
 Needs admin rights. Exits with 1 if the machine may lack recent changes.`,
   examples: [['customers ls', 'list the customers'], ['--enc json customers ls', 'print JSON']],
@@ -43,10 +44,11 @@ Needs admin rights. Exits with 1 if the machine may lack recent changes.`,
 })
 
 export const usage = command({
-  description: `Prints each customer's byte-days in a month as CSV. The command makes no payments.
+  description: `Prints each customer's byte-days and downloads in a month as CSV. The command makes no payments.
 
 The contacted machine records the usage once per day (UTC), and keeps 400 days. Byte-days are the sum of the recorded
-days. Each row states the days that were not recorded, as when the machine was off.
+days. Each row states the days that were not recorded, as when the machine was off. The last three columns have
+the bytes that this machine sent through the customer's tokens, shared names and private links.
 
 Needs admin rights. Exits with 1 after printing the CSV if a past day was not recorded.`,
   examples: [
