@@ -1,50 +1,18 @@
 /** Tests the creation, storage and private links of upload tokens with a real peer. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it } from 'vitest'
 import { runClient } from '../../node/commands/client.ts'
-import { runService } from '../../node/commands/service/program.ts'
 import { folderAt } from '../../node/folder/folder.ts'
-import { readLocalToken } from '../../node/folder/local-tokens.ts'
 import { addToken, changeTokens } from '../../node/folder/tokens.ts'
-import { createNodePeer } from '../../node/peer.ts'
 import { newToken } from '../../src/api/auth/tokens.ts'
-import { ClusterClient } from '../../src/api/client.ts'
 import { collect } from '../contract/values.ts'
 import { runInProcess } from './commands/run-in-process.ts'
+import { grant, startServer, withLogin } from './features/customers/server.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
-const anyPort = '/ip4/127.0.0.1/tcp/0'
-const withLogin = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'root:password' }
-const grant = { owner: 'ana', scopes: ['publish', 'share'], maxBytes: 1_000_000 } as const
-
-async function start (more: Record<string, string> = withLogin) {
-  const folder = join(await temporaryFolder(), 'peer')
-  const environment = {
-    CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_LISTENMULTIADDRESS: anyPort,
-    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
-    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
-    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
-    CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort,
-    ...more
-  }
-  const peer = await createNodePeer({ folder, environment })
-  onTestFinished(async () => await peer.stop())
-  await peer.start()
-  await peer.ready()
-  const url = `http://127.0.0.1:${peer.restAddresses()[0]?.split('/').at(-1)}`
-  const as = (token = ''): ClusterClient => new ClusterClient({ url, credentials: { token } })
-  const admin = as(await readLocalToken(folderAt(folder), 'admin'))
-  await vi.waitFor(async () => expect(await admin.metrics('freespace')).toHaveLength(1), 30_000)
-  const user = async (owner: string) => as((await admin.tokens.create({ ...grant, owner })).token)
-  const service = async (line: string, env = {}) =>
-    await runInProcess(runService, line.split(' '), { env: { IPFS_CLUSTER_PATH: folder, ...environment, ...env } })
-  return { folder, admin, as, user, service }
-}
-
 it('keeps upload tokens out of the file that earlier releases read, and drops expired ones', async () => {
-  const { folder, admin, as, user, service } = await start()
+  const { folder, admin, as, user, service } = await startServer()
   const { record: expired } = await newToken({ ...grant, owner: 'expired' }, 1000, 2000)
   await addToken(folderAt(folder), expired)
   await admin.tokens.create({ owner: 'backup', scopes: ['read'] })
@@ -67,7 +35,7 @@ it('keeps upload tokens out of the file that earlier releases read, and drops ex
 })
 
 it('accepts, lists and revokes the upload tokens in the file of 0.4.0', async () => {
-  const { folder, admin, as } = await start()
+  const { folder, admin, as } = await startServer()
   const { token, record } = await newToken(grant, 1000)
   await changeTokens(folderAt(folder), () => [record], 'upload-tokens.json')
   await as(token).names.publish('users/ana/a', 'kept')
@@ -77,7 +45,7 @@ it('accepts, lists and revokes the upload tokens in the file of 0.4.0', async ()
 })
 
 it('publishes and reads on the command line', async () => {
-  const { folder, admin } = await start()
+  const { folder, admin } = await startServer()
   const env = { CLUSTER_CREDENTIALS: (await admin.tokens.create(grant)).token }
   const run = async (...args: string[]) => await runInProcess(runClient, ['-c', folder, ...args], { env })
   const succeed = async (...args: string[]): Promise<string> => {
@@ -113,7 +81,7 @@ it('publishes and reads on the command line', async () => {
 })
 
 it('refuses an upload token that is invalid, or that an open API would defeat', async () => {
-  const { admin, service } = await start({})
+  const { admin, service } = await startServer({})
   for (
     const change of [
       { owner: 'Ana' },
@@ -140,7 +108,7 @@ it('refuses an upload token that is invalid, or that an open API would defeat', 
 })
 
 it('stores that a token requires encryption, and shows it to the operator and the user', async () => {
-  const { admin, as, service } = await start()
+  const { admin, as, service } = await startServer()
   const create = 'token create ana --require-encryption --scope'
   expect((await service(`${create} read`)).stderr).toContain('only a token with the scope publish')
   expect((await service(`${create} publish,share --max-bytes 1GB`)).stderr).toContain('cannot have the scope share')
@@ -160,12 +128,12 @@ it('stores that a token requires encryption, and shows it to the operator and th
 })
 
 it("limits private links to the owner's names, and limits their number", async () => {
-  const { admin, user } = await start()
+  const { admin, user } = await startServer()
   const [ana, ben] = [await user('ana'), await user('ben')]
   const { version: { cid, content } } = await ana.names.publish('users/ana/a', 'private')
   const { id, urlPath, ...link } = await ana.links.create({ cid })
-  expect(link.url).toBeUndefined()
   const { url } = await admin.json.request('GET', '/sharing') as { url: string }
+  expect(link.url).toBe(url + urlPath)
   expect(await collect(ben.links.list())).toEqual([])
   await expect(ben.links.create({ cid })).rejects.toMatchObject({ code: 404 })
   await expect(ben.links.revoke(id)).rejects.toMatchObject({ code: 404 })
@@ -185,7 +153,7 @@ it("limits private links to the owner's names, and limits their number", async (
 })
 
 it('syncs with an upload token, which never learns who has written a version', async () => {
-  const { folder, admin, as } = await start()
+  const { folder, admin, as } = await startServer()
   const [{ token }, name, home] = [await admin.tokens.create(grant), 'users/ana/team', await temporaryFolder()]
   const editor = as((await admin.tokens.create({ owner: 'editor', scopes: ['read', 'pin'] })).token)
   const sync = async (path: string) => {

@@ -109,7 +109,7 @@ const withServers = [
   'network/{ipns-keys,privacy}',
   'interop/{kubo/import,kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,kubo/rpc-client,website}',
   'node/{raft,scans/scans,upload-tokens}',
-  'node/features/{access/member-list,jobs/months,rewards/rewards,sharing/private-links}',
+  'node/features/{access/member-list,customers/accounts,jobs/months,rewards/rewards,sharing/private-links}',
   'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',
   'node/{commands/service,transport}/invitations',
   'node/transport/{direct-listener,ice-events}',

@@ -9,8 +9,8 @@ import { ClusterClient } from '../../../../src/api/client.ts'
 import { runInProcess } from '../../commands/run-in-process.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 
-const page = await readFile(new URL('../../../../docs/community.md', import.meta.url), 'utf8')
-const [, recipe = ''] = /^## Store files for customers$([^]*?)^### /m.exec(page) ?? []
+const page = await readFile(new URL('../../../../docs/customers.md', import.meta.url), 'utf8')
+const [, recipe = ''] = /^## Add a customer$([^]*?)^## /m.exec(page) ?? []
 const [[, ...createToken] = [], ...customerCommands] = Array.from(
   recipe.matchAll(/^ +(pinswarm [^#\n]*)/gm),
   ([, line = '']) => line.trim().split(' ')
