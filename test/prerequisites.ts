@@ -55,6 +55,11 @@ const prerequisites = {
     isMet: () => goProgram('ipfs-cluster-service') !== undefined && goProgram('ipfs-cluster-ctl') !== undefined,
     remedy: 'set GO_CLUSTER_BIN to the folder with ipfs-cluster-service and ipfs-cluster-ctl of Go IPFS Cluster 1.1.6'
   },
+  compliance: {
+    isMet: () => existsSync(join(process.env['PINNING_COMPLIANCE'] ?? '', 'ipfs-pinning-service.yaml')),
+    remedy:
+      "set PINNING_COMPLIANCE to a folder with the specification's ipfs-pinning-service.yaml, in which you have run `npm install --ignore-scripts @ipfs-shipyard/pinning-service-compliance`"
+  },
   network: {
     isMet: () =>
       process.platform === 'linux' && process.getuid?.() === 0 && installed('ip', 'tc', 'nft')

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { KuboConfig } from '../../kubo/repository.ts'
 import { initKubo, kuboEnv } from '../../kubo/repository.ts'
 import type { Host } from '../host.ts'
-import type { Internet } from '../internet.ts'
+import type { Internet, Site } from '../internet.ts'
 import { eventually } from '../schedule.ts'
 
 export class Kubo {
@@ -17,15 +17,19 @@ export class Kubo {
     this.#env = env
   }
 
-  /** Starts a daemon on a new host with a public address. It ends when the host is removed. */
+  /** Starts a daemon at `site`, or else on a new host with a public address. It ends when the host is removed. */
   static async start (
     internet: Internet,
     name: string,
     mode: 'dhtserver' | 'dhtclient',
     bootstrappers: readonly Kubo[],
-    extra: { readonly settings?: KuboConfig, readonly env?: NodeJS.ProcessEnv } = {}
+    extra: {
+      readonly settings?: KuboConfig,
+      readonly env?: NodeJS.ProcessEnv,
+      readonly site?: Pick<Site, 'host' | 'ip4'>
+    } = {}
   ): Promise<Kubo> {
-    const { host, ip4 } = await internet.server(name)
+    const { host, ip4 } = extra.site ?? await internet.server(name)
     const repository = join(internet.folder, name)
     const settings: KuboConfig = [
       ['Addresses.API', '/ip4/127.0.0.1/tcp/5001'],
