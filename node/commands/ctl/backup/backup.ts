@@ -17,7 +17,7 @@ import { codeOf } from '../../../system/files.ts'
 import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { duration, timeoutOf } from '../flags/duration.ts'
-import { filterFlags, filterOf } from '../flags/selection.ts'
+import { filterFlags, filterOf, listWithVersions } from '../flags/selection.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { resolveCids } from '../lookup/resolve.ts'
@@ -45,7 +45,11 @@ type Context = CommandContext<typeof backupFlags>
 
 async function* selectedPins ({ client, flags, signal }: Context, cids: readonly string[]): AsyncGenerator<JsonObject> {
   for (const cid of new Set(cids)) yield await client.allocation(cid, { signal })
-  if (cids.length === 0) yield* client.allocations({ ...filterOf(flags), filter: 'pin,meta-pin', signal })
+  if (cids.length > 0) return
+  yield* listWithVersions(
+    { ...filterOf(flags) },
+    (each) => client.allocations({ ...each, filter: 'pin,meta-pin', signal })
+  )
 }
 
 /**

@@ -2,18 +2,15 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { selectionQuery } from '../../../../src/api/client/requests/query.ts'
-import { pinSelection } from '../../../../src/api/query.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
-import { meets } from '../../../../src/model/pin/selection.ts'
 import { listFolderOf } from '../../../features/backup/backup-folder.ts'
 import { type FileList, fileOf, linesOf, listsIn } from '../../../features/backup/file-lists.ts'
 import { readIfExists, writeAtomic } from '../../../system/files.ts'
 import { type CommandContext, UsageError } from '../command.ts'
-import { type filterFlags, filterOf } from '../flags/selection.ts'
+import { type filterFlags, filterOf, matcherOf } from '../flags/selection.ts'
 import { backupIdentity, jobId } from '../jobs/identity.ts'
 
 type Context = CommandContext<typeof filterFlags>
@@ -27,10 +24,7 @@ async function selectionTest (
   cids: readonly string[]
 ): Promise<(pin: Pin) => boolean> {
   const filter = filterOf(flags)
-  if (filter !== undefined) {
-    const conditions = pinSelection(selectionQuery(filter)) ?? {}
-    return (pin) => meets(conditions, pin)
-  }
+  if (filter !== undefined) return matcherOf(filter)
   const [selected, names] = [new Set<string>(), new Set<string>()]
   for (const cid of cids) {
     const pin = pinFromJson(await client.allocation(cid, { signal }))

@@ -1,19 +1,16 @@
 /** `pinswarm restore`. */
 import { isAbsolute } from 'node:path'
-import { selectionQuery } from '../../../../src/api/client/requests/query.ts'
-import { pinSelection } from '../../../../src/api/query.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { versionOf } from '../../../../src/content/versions/record.ts'
 import { ArchiveCheck } from '../../../../src/features/backup/archive-check.ts'
 import { pinToJson } from '../../../../src/model/pin/pin-json.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
-import { meets } from '../../../../src/model/pin/selection.ts'
 import { listFolderOf, NoBackupError, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn } from '../../../features/backup/file-lists.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, toggle, UsageError, type Values } from '../command.ts'
-import { filterFlags, filterOf } from '../flags/selection.ts'
+import { filterFlags, filterOf, matcherOf } from '../flags/selection.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName, publishedPrefix } from '../lookup/resolve.ts'
@@ -60,7 +57,7 @@ async function selectionOf (
   const { args: [folder = ''], flags } = context
   const filter = filterOf(flags)
   if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }
-  const conditions = pinSelection(selectionQuery(filter ?? {})) ?? {}
+  const matches = matcherOf(filter ?? {})
   const wanted = new Set(names.map((text) => isName(text) ? text.normalize() : parseCid(text)))
   // Ignore a pin's name if it looks like a CID, because such an argument always means the CID.
   const keysOf = (pin: Pin): string[] => [
@@ -68,7 +65,7 @@ async function selectionOf (
     ...argumentsOf(pin).map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))
   ]
   const selects = (pin: Pin): boolean =>
-    meets(conditions, pin) && (wanted.size === 0 || keysOf(pin).some((key) => wanted.has(key)))
+    matches(pin) && (wanted.size === 0 || keysOf(pin).some((key) => wanted.has(key)))
   const isRequested = (pin: Pin): boolean =>
     [pin.cid.toString(), labelOf(pin), publishedPrefix + labelOf(pin)].some((text) => wanted.has(text.normalize()))
   const missing = new Set(wanted)

@@ -1,7 +1,12 @@
 /** Filter and pagination flags for commands that list pins. */
-import type { SelectionRequest } from '../../../../src/api/client/requests/query.ts'
+import { selectionQuery, type SelectionRequest } from '../../../../src/api/client/requests/query.ts'
+import { selectLines } from '../../../../src/api/client/requests/select.ts'
+import { pinSelection } from '../../../../src/api/query.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
-import { asText } from '../../../../src/base/encoding/go/json.ts'
+import { asObject, asText } from '../../../../src/base/encoding/go/json.ts'
+import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { meets } from '../../../../src/model/pin/selection.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { dashed, integer, repeated, text, UsageError } from '../command.ts'
 import { parseCid } from '../ids.ts'
@@ -38,6 +43,27 @@ export const filterOf = (
     ? undefined
     : { name, namePrefix, owner, metadata: metadataOf(metadata) }
 
+/** Returns the filters that together select the files with a prefix, and the versions of the published names with it. */
+export function withVersions<Filter extends SelectionRequest> (filter: Filter): readonly Filter[] {
+  const { namePrefix = '' } = filter
+  const hasThem = versionPrefix.startsWith(namePrefix) || namePrefix.startsWith(versionPrefix)
+  return hasThem ? [filter] : [filter, { ...filter, namePrefix: versionPrefix + namePrefix }]
+}
+
+/** Yields the results of `list` for each of those filters. */
+export async function* listWithVersions<Filter extends SelectionRequest, T> (
+  filter: Filter,
+  list: (filter: Filter) => AsyncIterable<T>
+): AsyncGenerator<T> {
+  for (const each of withVersions(filter)) yield* list(each)
+}
+
+/** Returns a test for the pins that those filters select. */
+export function matcherOf (filter: SelectionRequest): (pin: Pin) => boolean {
+  const all = withVersions(filter).map((each) => pinSelection(selectionQuery(each)) ?? {})
+  return (pin) => all.some((conditions) => meets(conditions, pin))
+}
+
 function requestOf ({ after, limit, ...filter }: Values<typeof selectionFlags>): SelectionRequest {
   if (limit < 0) throw new UsageError('--limit must be at least 1')
   return {
@@ -56,7 +82,10 @@ export async function printSelected (
 ): Promise<void> {
   let last: JsonObject = {}
   let count = 0
-  for await (const value of list(requestOf(flags))) {
+  const request = requestOf(flags)
+  const pages = listWithVersions(request, list)
+  for await (const line of withVersions(request).length > 1 ? selectLines(pages, { limit: request.limit }) : pages) {
+    const value = asObject(line, 'pin')
     await out.value(value, format)
     last = value
     count++

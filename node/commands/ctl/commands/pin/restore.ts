@@ -8,7 +8,7 @@ import { quoted } from '../../../invocation.ts'
 import { command, type CtlContext, text, toggle, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { duration } from '../../flags/duration.ts'
-import { filterFlags, filterOf } from '../../flags/selection.ts'
+import { filterFlags, filterOf, listWithVersions } from '../../flags/selection.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToRestore, isRemovedName, nameOfPin } from '../../lookup/removed-pins.ts'
 import { pathRestoreAdvice } from '../../lookup/restore-advice.ts'
@@ -87,7 +87,10 @@ To bring back a file or folder inside a published name, use "name restore". For 
       throw new UsageError('--list, --since and the filters cannot be used with a CID')
     }
     if (args.length > 0 && hasFilter) throw new UsageError('--list and the filters cannot be used with a name')
-    if (flags.list) return await out.values(supported(client.removedPins({ ...selection, signal })), formatRemoved)
+    if (flags.list) {
+      const removed = listWithVersions(selection, (each) => client.removedPins({ ...each, signal }))
+      return await out.values(supported(removed), formatRemoved)
+    }
     if (args.length === 0 && selection.since === undefined) {
       throw new UsageError('give a CID or --since. To see the removed files, use --list')
     }
@@ -100,8 +103,9 @@ To bring back a file or folder inside a published name, use "name restore". For 
     }
     const cids = await cidsToRestore(context, args, selection.since)
       .catch(async (cause: unknown) => await explainFailure(context, args, cause))
-    const pins = args.length > 0 ? cids : selection
-    const failed = await printResults(client.pinRestore(pins, { dryRun, includeExpired, signal }), {
+    const restore = (pins: typeof cids | typeof selection) =>
+      client.pinRestore(pins, { dryRun, includeExpired, signal })
+    const failed = await printResults(args.length > 0 ? restore(cids) : listWithVersions(selection, restore), {
       total: cids.length,
       labels: {
         restored: dryRun ? 'would be restored' : 'restored',
