@@ -37,6 +37,7 @@ export const sharingApi = define({
         "the hosts and patterns on which this peer's gateway serves published sites"
       ),
       announce: optional(announce),
+      partial: optional(boolean).about('true for an upload token, which gets no sites, announcements and addresses'),
       ipns_addresses: optional(boolean).about('the peer has the routes below `/sharing/ipns`'),
       ipns: optional(listOf(ipnsAddress)).about('the IPNS addresses of published names, if there are any')
     })

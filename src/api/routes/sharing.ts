@@ -16,7 +16,7 @@ export const sharingRoutes = (
     if (!isUploadToken(grant)) return all
     // The other fields name the operator's sites and addresses.
     const { url, serves_all, public_network, kubo, private_links, link_search } = all
-    return { url, serves_all, public_network, kubo, private_links, link_search }
+    return { url, serves_all, public_network, kubo, private_links, link_search, partial: true }
   })
 ]
 

@@ -105,9 +105,9 @@ const announceProblems = ({ reachability, advice, error, gateway_omission }: Ann
 ]
 
 /** Returns the reasons why other IPFS nodes may not get a shared pin by its CID. */
-export function networkNotes ({ public_network, announce }: SharingInfo): readonly string[] {
+export function networkNotes ({ public_network, announce, partial }: SharingInfo): readonly string[] {
   if (announce !== undefined) return announceProblems(announce)
-  return public_network
+  return public_network && partial !== true
     ? [
       'This machine does not announce files, so other IPFS nodes cannot find them by CID. Set ipfs_connector.helia.announce to true.'
     ]

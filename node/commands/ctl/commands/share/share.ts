@@ -110,7 +110,7 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
     id,
     expired ? 'expired' : expiresAt === undefined ? 'never' : formatDate(expiresAt),
     label,
-    creatorText(item)
+    info.partial === true ? '-' : creatorText(item)
   ])
   await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL', 'CREATED BY'], rows)].join(''))
 }
