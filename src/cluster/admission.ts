@@ -1,3 +1,4 @@
+import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../base/component.ts'
 
 /** @internal */
@@ -18,6 +19,8 @@ export interface Admission {
   exclusionOf: (peer: string) => string | undefined
   /** Returns the audit result for a replica. It is `unproven` if an untrusted holder has not passed its latest audit. */
   audit: (peer: string, cid: string) => 'failed' | 'unproven' | undefined
+  /** Returns true if the owner of a peer does not want to store a pin. @internal */
+  declines?: ((peer: string, pin: { readonly cid: CID | string, readonly name: string }) => boolean) | undefined
   /** Returns the cause and the remedy unless all auditors are known to support encrypted versions. @internal */
   encryptionObjection?: ((query: EncryptionQuery) => Promise<string | undefined>) | undefined
 }

@@ -1,7 +1,18 @@
 /** Routes for rewards. Only servers have them. */
-import { boolean, checked, choice, integer, object, optional, peerId, text } from '../../base/encoding/json-codec.ts'
+import {
+  boolean,
+  checked,
+  choice,
+  integer,
+  listOf,
+  object,
+  optional,
+  peerId,
+  text
+} from '../../base/encoding/json-codec.ts'
 import {
   auditJson,
+  declinedJson,
   epochJson,
   fileFormats,
   fileJson,
@@ -103,6 +114,22 @@ export const rewardsApi = define({
     failures,
     summary: 'Confirm that a peer has the same owner as this peer',
     returns: 'the ownership was confirmed, so the payer can now admit the peer to rewards'
+  }),
+  rewardsDeclined: route('GET', '/rewards/declined', ['read'], { response: listOf(declinedJson) }).about({
+    failures,
+    summary: 'List the pins and names that this peer has declined',
+    returns: 'the files'
+  }),
+  rewardsDecline: route('POST', '/rewards/declined/:cid', ['admin']).about({
+    failures,
+    summary: 'Decline a pin on this peer, or for a version its whole name',
+    description: 'It is no longer audited or paid. The copy is deleted once enough other machines have theirs.',
+    returns: 'the pin is declined'
+  }),
+  rewardsAccept: route('DELETE', '/rewards/declined/:cid', ['admin']).about({
+    failures,
+    summary: 'Accept a declined pin or name again',
+    returns: 'the pin is no longer declined'
   }),
   rewardsAudit: route('POST', '/rewards/peers/:peer/audit', ['admin'], { response: auditJson }).about({
     failures,

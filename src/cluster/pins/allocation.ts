@@ -113,12 +113,18 @@ export class PinAllocation {
     const unfit = (peer: PeerId): string | undefined =>
       isDraining(peer) ? 'draining' : exclusionOf(this.#components, peer)
     const metrics = new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)]))
+    const ranked = this.#components.scale.isLarge ? this.preferringReachable(holders.fitOf) : holders.fitOf
+    // An owner who has declined a name gets a new version only if the minimum cannot be met otherwise.
+    const declines = (peer: PeerId): boolean => admission?.declines?.(peer.toString(), pin) === true
     const request: AllocationRequest = {
       replicationFactorMin: min,
       replicationFactorMax: pin.replicationFactorMax,
       ...holders,
-      ...this.#components.scale.isLarge && { fitOf: this.preferringReachable(holders.fitOf) },
-      priority: pin.userAllocations,
+      fitOf: admission === undefined ? ranked : (peer) => {
+        const rank = ranked?.(peer) ?? fit.free
+        return rank < fit.short && declines(peer) ? fit.short : rank
+      },
+      priority: pin.userAllocations.filter((peer) => !declines(peer)),
       blacklist,
       metrics,
       eligible: (peer) => unfit(peer) === undefined,

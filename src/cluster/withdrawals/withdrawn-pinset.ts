@@ -36,12 +36,19 @@ function pinAt (pinset: PinsetReader, target: string, abort: AbortOptions): Prom
   }
 }
 
-/** Returns the pins of a target that have the share mark. */
-export async function markedPins (pinset: PinsetReader, target: string, abort: AbortOptions): Promise<readonly Pin[]> {
-  const pins = belongsToName({ name: target })
+/** Returns the versions of a name, or the pin of a CID. Any other target has no pins. */
+export const pinsOfTarget = async (
+  pinset: PinsetReader,
+  target: string,
+  abort: AbortOptions
+): Promise<readonly Pin[]> =>
+  belongsToName({ name: target })
     ? await toArray(pinset.pins({ ...abort, name: target }))
     : [await pinAt(pinset, target, abort) ?? []].flat()
-  return pins.filter(({ metadata }) => shareKey in metadata)
+
+/** Returns the pins of a target that have the share mark. */
+export async function markedPins (pinset: PinsetReader, target: string, abort: AbortOptions): Promise<readonly Pin[]> {
+  return (await pinsOfTarget(pinset, target, abort)).filter(({ metadata }) => shareKey in metadata)
 }
 
 export function withdrawnPinset (base: PinsetReader, records: Records): PinsetReader {

@@ -255,6 +255,10 @@ export class PeerHost implements ReconcilerHost {
     return admission && ((peer, cid) => admission.audit(peer, cid))
   }
 
+  get declines (): ReconcilerHost['declines'] {
+    return this.#components.admission?.()?.declines
+  }
+
   get isAccepted (): ReconcilerHost['isAccepted'] {
     const admission = this.#components.admission?.()
     return admission && ((peer) => admission.isAccepted(peer))

@@ -1,6 +1,7 @@
 /** The context shared by the rewards components. */
 import type { Store } from '../../base/store/store.ts'
 import type { PeerContext } from '../../cluster/components.ts'
+import type { Pin } from '../../model/pin/pin.ts'
 import { RewardsError } from './errors.ts'
 import type { Ledger } from './ledger.ts'
 import type { Community } from './ledger/records.ts'
@@ -14,6 +15,8 @@ export interface RewardsContext
   readonly ledger: Ledger
   readonly client: RewardsClient
   readonly store: Store
+  /** Returns true if a peer has declined a pin, even if it has accepted it again since. */
+  readonly wasDeclined?: ((peer: string, pin: Pin) => boolean) | undefined
   /**
    * Returns a random number in [0, 1). Must be unpredictable, or a peer could store only the data that will be
    * challenged.

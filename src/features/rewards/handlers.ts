@@ -1,5 +1,6 @@
 /** Request handlers and access checks for the rewards protocol. */
 import { Backoff } from '../../base/async/backoff.ts'
+import { toArray } from '../../base/async/to-array.ts'
 import { trackerStatusBits } from '../../model/pin/status.ts'
 import type { Auditor } from './audit/auditor.ts'
 import { troubledBits } from './audit/provers.ts'
@@ -7,6 +8,7 @@ import type { SelfRepair } from './audit/self-repair.ts'
 import type { ClaimIntake } from './claim-intake.ts'
 import type { RewardsContext } from './context.ts'
 import { RewardsError } from './errors.ts'
+import type { Declines } from './owners/declines.ts'
 import { cidsInFrame, type Handlers } from './protocol.ts'
 import type { TreeStore } from './slices/tree-store.ts'
 import type { AvailabilityJson } from './views.ts'
@@ -19,12 +21,14 @@ export interface HandlerComponents extends RewardsContext {
   readonly intake: ClaimIntake
   readonly selfRepair: SelfRepair
   readonly trees: TreeStore
+  readonly declines: Declines
   readonly isReady: () => boolean
   readonly availabilityOf: (peer: string) => AvailabilityJson | null
 }
 
 export function rewardsHandlers (
-  { self, ledger, tracker, clock, auditor, intake, selfRepair, trees, isReady, availabilityOf }: HandlerComponents
+  { self, ledger, tracker, clock, auditor, intake, selfRepair, trees, declines, isReady, availabilityOf }:
+    HandlerComponents
 ): Handlers {
   const cooldown = new Backoff(clock, auditPause, auditPause)
   /**
@@ -48,7 +52,17 @@ export function rewardsHandlers (
         const isExpected = allocations.length === 0 || allocations.some((peer) => peer.toString() === self)
         if (isExpected && cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)
       }
+      for await (const cid of declines.pinsOf(self, options)) {
+        if (cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)
+      }
       yield cids
+    },
+    Declined: async (_, caller) => await requireAuditor(caller).then(() => [...declines.own]),
+    FetchDeclined: async (_, caller, options) => {
+      if (!(await ledger.roster()).admitted.has(caller)) throw new RewardsError('the machine is not admitted')
+      await declines.fetchFrom(caller, options)
+      await auditor.forfeit(caller, (await toArray(declines.pinsOf(caller, options))).map(String))
+      return null
     },
     PutClaim: async (bytes, caller) => await intake.take(bytes, caller).then(() => null),
     Audits: async ({ peer, epoch }, caller) => {

@@ -25,6 +25,7 @@ import { verdicts } from './views.ts'
 
 const rewardsProtocol = '/pinswarm/rewards/1.0.0'
 export const cidsInFrame = 1000
+export const maxDeclined = 1000
 const maxRequest = 4096
 const maxResponse = 4 << 20
 /** Maximum lifetime of a stream, in ms. */
@@ -41,6 +42,10 @@ const auditSchema = v.object({
 
 const methods = {
   NotHeld: [v.null(), listOf(cidText, cidsInFrame)],
+  /** Returns the CIDs of the pins, and the pin names of the versions, that an owner has declined. */
+  Declined: [v.null(), listOf(v.pipe(v.string(), v.maxLength(1024)), maxDeclined)],
+  /** Makes an auditor call `Declined` on the caller. */
+  FetchDeclined: [v.null(), v.null()],
   /**
    * Submits a signed record: a claim for rewards, a vouch for another peer of the same owner, or a Merkle tree root.
    */
@@ -73,8 +78,9 @@ type AllHandlers = {
     options: AbortOptions
   ) => Promise<Result<M>> | AsyncIterable<Result<M>>
 }
-/** Only a peer that keeps an availability record serves `Availability`. */
-export type Handlers = Omit<AllHandlers, 'Availability'> & Partial<Pick<AllHandlers, 'Availability'>>
+/** The methods that earlier releases lack. */
+type Optional = 'Availability' | 'Declined' | 'FetchDeclined'
+export type Handlers = Omit<AllHandlers, Optional> & Partial<Pick<AllHandlers, Optional>>
 
 const requestSchema = v.object({ method: v.picklist(Object.keys(methods) as Method[]), argument: v.unknown() })
 const responseSchema = v.union([v.object({ error: sentence }), v.object({ value: v.unknown() })])

@@ -8,7 +8,9 @@ import { errorText, startAll, stopAll } from '../../base/component.ts'
 import { peerIdOfText } from '../../base/encoding/parse-address.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { PeerContext } from '../../cluster/components.ts'
+import { versionOf } from '../../content/versions/record.ts'
 import type { BlockExchange } from '../../model/blocks/block-exchange.ts'
+import type { Pin } from '../../model/pin/pin.ts'
 import type { ServedBlocks } from '../../network/exchange/served-blocks.ts'
 import type { PeerAvailability } from '../repair/reconciler/availability.ts'
 import { checkNewAddress } from './address-check.ts'
@@ -24,7 +26,7 @@ import { Ledger, type LedgerComponents } from './ledger.ts'
 import type { Body, Community, LedgerRecord } from './ledger/records.ts'
 import { newestByPeer } from './ledger/roster.ts'
 import { Membership, type MembershipComponents } from './owners/membership.ts'
-import { addressWarnings, omissions } from './owners/problems.ts'
+import { addressWarnings, declineProblems, omissions } from './owners/problems.ts'
 import { nextNumber } from './payer.ts'
 import type { Policy } from './policy.ts'
 import { RewardsClient, rewardsServer } from './protocol.ts'
@@ -37,7 +39,7 @@ import { Standings } from './standings.ts'
 import { Book } from './statements/book.ts'
 import { Issuer } from './statements/issuer.ts'
 import { StatementReader } from './statements/reader.ts'
-import type { AuditJson, AvailabilityJson, OverviewJson } from './views.ts'
+import type { AuditJson, AvailabilityJson, DeclinedJson, OverviewJson } from './views.ts'
 
 export interface RewardsComponents {
   readonly peer: PeerContext
@@ -99,6 +101,7 @@ export class Rewards implements Startable {
   #claim: LedgerRecord<'claim'> | undefined
   /** How often the claim has been sent without appearing in the ledger. */
   #claimsSent = 0
+  #alerted: readonly string[] = []
 
   constructor (components: RewardsComponents, options: RewardsOptions) {
     const { peer, key, store, exchange, served, onConnect, isReady, log, random = secureRandom } = components
@@ -126,6 +129,7 @@ export class Rewards implements Startable {
       store,
       log,
       random,
+      wasDeclined: (owner: string, pin: Pin): boolean => this.standings.declined.hasOrHad(owner, pin),
       client: new RewardsClient(transport)
     }
     const trees = new TreeStore(store, { get: async (cid, abort) => await connector.blockGetLocal(cid, abort) })
@@ -155,7 +159,16 @@ export class Rewards implements Startable {
       rewardsServer(
         transport,
         clock,
-        rewardsHandlers({ ...context, auditor, intake, selfRepair, trees, isReady, availabilityOf })
+        rewardsHandlers({
+          ...context,
+          auditor,
+          intake,
+          selfRepair,
+          trees,
+          declines: standings.declined,
+          isReady,
+          availabilityOf
+        })
       )
     ]
   }
@@ -168,6 +181,7 @@ export class Rewards implements Startable {
   async start (): Promise<void> {
     const { self, community, ledger } = this.context
     const { files } = this.#components
+    await this.standings.declined.load()
     await startAll(this.#services)
     const terms = self === community.payer ? new TermsFile(this.context, files) : undefined
     await terms?.load()
@@ -194,6 +208,8 @@ export class Rewards implements Startable {
     // Back off while the claim is refused, because thousands of applicants may wait for the payer's daily limit.
     const claimPause = (): number => backoffTime(this.#claimsSent + 1, interval(), Math.min(slot(), longestClaimPause))
     this.#repeat('submitting the claim', claimPause, withPolicy(async () => await this.#sendClaim()))
+    this.#repeat('sending the declined files', interval, async () => await this.standings.declined.notify(this.#tasks))
+    this.#repeat('checking the declined files', slot, async () => await this.#alertOfDeclined())
     this.#repeat('reading the admissions', interval, async () => await this.standings.refresh())
     this.#repeat('checking the auditors', interval, async () => await this.standings.releases.refresh(this.#tasks))
     this.#repeat(
@@ -227,16 +243,46 @@ export class Rewards implements Startable {
     const distrusted = self === payer
       ? overview.now?.terms.auditors.filter((auditor) => !trust.isTrusted(peerIdOfText(auditor))) ?? []
       : []
+    const declined = await this.#allDeclined(options)
     const problems = [
+      ...declineProblems(self, declined, (peer) => names.get(peer)),
       ...[this.#gate.problem ?? []].flat(),
       ...Array.from(this.#problems, ([task, reason]) => `${task}: ${reason}`),
       ...await omissions(this.context),
       ...addressWarnings(this.context, overview.owners),
       ...distrusted.map((auditor) => `the auditor ${auditor} is not in trusted_peers, so Go peers reject its requests`)
     ]
+    const owners = overview.owners.map((owner) => {
+      const files = declined.get(owner.peer) ?? []
+      const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
+      return files.length === 0 ? owner : { ...owner, declined: { files: files.length, bytes } }
+    })
     const state = overview.owners.find(({ peer }) => peer === self)?.state
     const canEarn = payTo !== '' && state !== 'rejected' && state !== 'removed' && state !== 'left'
-    return { self, payer, offered: canEarn ? offered || await capacity() : 0, problems, ...overview }
+    return { self, payer, offered: canEarn ? offered || await capacity() : 0, problems, ...overview, owners }
+  }
+
+  async #allDeclined (options: AbortOptions): Promise<ReadonlyMap<string, readonly DeclinedJson[]>> {
+    const declined = new Map<string, readonly DeclinedJson[]>()
+    for (const peer of this.standings.declined.peers) declined.set(peer, await this.declinedBy(peer, options))
+    return declined
+  }
+
+  /** Raises an alert once for the declined files that stay where they are. */
+  async #alertOfDeclined (): Promise<void> {
+    const { self, monitor } = this.context
+    const nameOf = (peer: string): string | undefined => monitor.latestPing(peerIdOfText(peer))?.peerName
+    const problems = declineProblems(self, await this.#allDeclined(this.#tasks), nameOf)
+    for (const value of problems.filter((each) => !this.#alerted.includes(each))) {
+      monitor.raise({ peer: peerIdOfText(self), name: 'rewards', value })
+    }
+    this.#alerted = problems
+  }
+
+  /** Describes the files that a peer has declined. */
+  async declinedBy (peer: string, options: AbortOptions): Promise<readonly DeclinedJson[]> {
+    const sizeOf = (pin: Pin): number => versionOf(pin)?.size ?? this.#auditor.sizeOf(pin.cid.toString()) ?? 0
+    return await this.standings.declined.describe(peer, sizeOf, options)
   }
 
   /** Lets the payer sign without waiting for a member to confirm its ledger. */

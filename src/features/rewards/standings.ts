@@ -11,6 +11,7 @@ import { provenReason, unpaidQuestion } from './audit/unpaid-proof.ts'
 import { AuditorReleases } from './auditor-releases.ts'
 import { callTimeout, type RewardsContext } from './context.ts'
 import type { Roster } from './ledger/roster.ts'
+import { Declines } from './owners/declines.ts'
 import { epochAt } from './policy.ts'
 import { auditorsOf, peersByOperator } from './settle/settlement.ts'
 import type { AuditJson } from './views.ts'
@@ -40,10 +41,15 @@ export class Standings implements Admission {
   isAuditor = false
   /** @internal */
   readonly releases: AuditorReleases
+  /** @internal */
+  readonly declined: Declines
+  /** @internal */
+  readonly declines: Declines['has'] = (peer, pin) => this.declined.has(peer, pin)
 
   constructor (context: RewardsContext, gracePeriod: number) {
     this.#context = context
     this.releases = new AuditorReleases(context)
+    this.declined = new Declines(context, 3 * timingFor(gracePeriod).scan)
     this.#memory = timingFor(gracePeriod).day
   }
 

@@ -96,6 +96,14 @@ export type RemovedJson = Infer<typeof removedJson>
 const head = { epoch: integer, begin: unixMs, state: choice(['agreed', 'unsigned', 'incomplete', 'wrong']), unit: text }
 export type EpochHeadJson = Shape<typeof head>
 
+export const declinedJson = object({
+  cid: text.about('the pin, or the newest version of the name'),
+  name: text.about('the name of that pin'),
+  bytes: integer.about('0 if the size is not known'),
+  state: choice(['moving', 'moved', 'stays']).about('`stays`: no other machine has taken it')
+})
+export type DeclinedJson = Infer<typeof declinedJson>
+
 export const overviewJson = object({
   self: peerId,
   payer: peerId,
@@ -108,7 +116,9 @@ export const overviewJson = object({
     operator: text.about('the payout address that the payer has approved, or empty'),
     claimed: text.about('a payout address that awaits approval, or empty'),
     state: choice(ownerStates),
-    standing: text
+    standing: text,
+    declined: optional(object({ files: integer, bytes: integer }))
+      .about('the pins and names that it has declined. Only the payer and the auditors know those of others')
   })),
   demand: nullable(object({ bytes: integer, otherPeers: integer, ownBytes: integer }))
     .about('null if no recent epoch is agreed'),

@@ -50,6 +50,28 @@ function lie ({ rewards: { context: { ledger } } }: Member, rows: Body<'day'>['r
 const twin = (payTo: string): Cheat['play'] & {} => async (community, cheater) =>
   await community.pin(usual, [cheater, await community.admit('twin', { payTo, connector: cheater.connector })])
 
+/** Allocates a second file to the cheater, who has lost its leaves. */
+async function withLostFile (community: MemoryCommunity, cheater: Member): Promise<Content> {
+  const lost = contentOf(leavesOf('declined'))
+  await community.pin(lost, [cheater])
+  for (const { cid } of lost.leaves) cheater.connector.loseBlock(cid)
+  while (!await cheater.rewards.context.consensus.log.pinset.has(lost.root.cid)) await community.clock.advance(10)
+  return lost
+}
+
+/** The cheater claims a lost file until a challenge fails. It then has the file moved, and accepts it again to hide that. */
+export const decliningLate: Cheat = {
+  name: 'declines a lost file when challenged',
+  predicted: { seen: 1, pay: 1 },
+  play: async (community, cheater) => {
+    const [lost, { declined }] = [await withLostFile(community, cheater), cheater.rewards.standings]
+    cheater.rewards.selfRepair.notice = () =>
+      void declined.set(lost.root.cid, true, {})
+        .then(async () => await community.pin(lost, [community.member('payer')]))
+        .then(async () => await declined.set(lost.root.cid, false, {}))
+  }
+}
+
 /** The strategies whose outcome is deterministic. */
 export const cheats: readonly Cheat[] = [
   { name: 'honest', predicted: unseen },
@@ -85,6 +107,14 @@ export const cheats: readonly Cheat[] = [
       lose(cheater, 100)
       for (const block of usual.leaves) if (block.cid.equals(wanted)) cheater.connector.addBlock(block)
     })
+  },
+  {
+    name: 'declines a second file, which it has lost',
+    predicted: unseen,
+    play: async (community, cheater) => {
+      const lost = await withLostFile(community, cheater)
+      await cheater.rewards.standings.declined.set(lost.root.cid, true, {})
+    }
   },
   { name: 'two identities, one disk, one address', predicted: unseen, play: twin('test:cheater') },
   { name: 'two identities, two addresses (succeeds)', predicted: { seen: 0, pay: 2 }, play: twin('test:twin') },

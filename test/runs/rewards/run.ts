@@ -8,7 +8,7 @@ import {
   startCommunity,
   withBlockFiles
 } from '../../src/features/rewards/processes.ts'
-import { cheats, losing, measure } from './cheats.ts'
+import { cheats, decliningLate, losing, measure } from './cheats.ts'
 import { expectedPay, isWithin } from './law.ts'
 
 const { values } = parseArgs({
@@ -34,7 +34,7 @@ function result (
 
 async function simulated (): Promise<void> {
   row('Simulated peers, one day per seed', 'detected', 'predicted', 'pay', 'predicted')
-  for (const cheat of [...losses.map(losing), ...cheats]) {
+  for (const cheat of [...losses.map(losing), ...cheats, decliningLate]) {
     const seeds = cheats.includes(cheat) ? 3 : Number(values.seeds)
     let [seen, pay] = [0, 0]
     for (let seed = 1; seed <= seeds; seed++) {

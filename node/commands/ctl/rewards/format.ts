@@ -1,5 +1,6 @@
 /** Formats rewards data as text. */
 import { earningsCriteria, ownerCriteria } from '../../../../src/api/overview/criteria.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import { dateText } from '../../../../src/features/rewards/statements/views.ts'
 import type {
   AuditJson,
@@ -123,7 +124,12 @@ export const communityText = (overview: OverviewJson, isBrief: boolean): string 
     overview.owners,
     isBrief,
     { ...ownerCriteria, noun: 'owners', command: 'pinswarm rewards status --all' },
-    (shown) => shown.map(({ peer, name, operator, claimed, standing }) => [peer, name, claimed || operator, standing])
+    (shown) => shown.map(({ peer, name, operator, claimed, standing, declined }) => [
+      peer,
+      name,
+      claimed || operator,
+      standing + (declined ? `, has declined ${plural(declined.files, 'file')} (${humanBytes(declined.bytes)})` : '')
+    ])
   )
   + nextStepText(overview)
   + table(

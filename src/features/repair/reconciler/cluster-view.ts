@@ -43,7 +43,7 @@ interface SizeSums {
 /** Without a reconciler, no peer is draining and no replica is audited. */
 export type ViewHost<Peer extends PeerPresence = PeerPresence> =
   & ReportHost<Peer>
-  & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
+  & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'declines' | 'isAccepted'>>
 
 export interface AssessedPart {
   /** Undefined for a part that is missing or unknown. */
@@ -290,10 +290,14 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
    */
   replicasOf (pin: PinJson, responders?: ReadonlySet<string>): readonly Replica[] {
     const { grace, shortGrace } = this.#timing
-    const replicas = [...new Set(this.holdersOf(pin))].map((peer) => this.replica(pin.cid, peer, grace, responders))
+    const replicaOf = (peer: string, time: number): Replica => {
+      const replica = this.replica(pin.cid, peer, time, responders)
+      return this.#host.declines?.(peer, pin) === true ? { ...replica, draining: true } : replica
+    }
+    const replicas = [...new Set(this.holdersOf(pin))].map((peer) => replicaOf(peer, grace))
     const healthy = replicas.filter(({ state, draining }) => state === 'healthy' && !draining).length
     return this.#oncePerNode(
-      healthy > 1 ? replicas : replicas.map(({ peer }) => this.replica(pin.cid, peer, shortGrace, responders))
+      healthy > 1 ? replicas : replicas.map(({ peer }) => replicaOf(peer, shortGrace))
     )
   }
 

@@ -116,6 +116,8 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
    * its latest audit, can be a source but justifies no removal.
    */
   audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
+  /** With rewards, returns true if the owner of a peer has declined a pin. For that pin, the peer counts as draining. */
+  declines?: ((peer: string, pin: PinJson) => boolean) | undefined
   /** With rewards, returns true if the peer is admitted or trusted. The replicas of other holders are moved. */
   isAccepted?: ((peer: string) => boolean) | undefined
   /** Provides the sizes of pins. Without it, only the sizes of shards are known. */

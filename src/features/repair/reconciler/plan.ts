@@ -50,7 +50,7 @@ export interface Demand {
 export interface Policy {
   readonly mayRemove: boolean
   readonly rebalance: boolean
-  /** Returns true if the peer was removed from this pin within the last day. */
+  /** Returns true if the peer was removed from this pin within the last day, or has declined it. */
   readonly wasRemoved: (peer: string) => boolean
   /** True if a peer that is not a holder has the content. @default false */
   readonly hasOtherSource?: boolean | undefined

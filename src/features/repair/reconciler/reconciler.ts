@@ -372,7 +372,7 @@ export class Reconciler {
     return plan(this.#demandOf(pin), replicas, layout, {
       mayRemove: this.#mayRemove(),
       rebalance: this.#rebalance,
-      wasRemoved: (peer) => this.#removals.has(pin.cid, peer),
+      wasRemoved: (peer) => this.#removals.has(pin.cid, peer) || this.#host.declines?.(peer, pin) === true,
       hasOtherSource: this.#located.has(pin.cid),
       random: this.#host.random
     })

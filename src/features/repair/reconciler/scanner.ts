@@ -346,6 +346,7 @@ export class Scanner {
       && (pin.replication_factor_max < 0 || holders.length <= pin.replication_factor_max)
       && holders.every((peer, at) =>
         sound.has(peer) && holders.indexOf(peer) === at && this.#host.audit?.(peer, pin.cid) !== 'failed'
+        && this.#host.declines?.(peer, pin) !== true
       )
   }
 

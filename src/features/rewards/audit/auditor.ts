@@ -12,6 +12,7 @@ import { beginOf, epochAt, type Policy } from '../policy.ts'
 import { auditorsOf, peersByOperator } from '../settle/settlement.ts'
 import type { AuditJson } from '../views.ts'
 import { Catalog, type PaidPin } from './catalog.ts'
+import { Credits } from './credits.ts'
 import { Examiner, type Round } from './examiner.ts'
 import { Journal } from './journal.ts'
 import type { Provers } from './provers.ts'
@@ -31,6 +32,7 @@ export class Auditor {
   readonly #catalog: Catalog
   readonly #examiner: Examiner
   readonly #onAudit: AuditListener | undefined
+  readonly #credits = new Credits()
   readonly #scans = new Mutex()
   /**
    * The audits and retries that are still running, as one promise per time slot. Each promise maps to the epoch of its
@@ -48,6 +50,19 @@ export class Auditor {
     this.journal = new Journal(store, community.payer)
     this.#catalog = new Catalog(store, consensus.log.pinset, clock)
     this.#examiner = new Examiner(context, this.#catalog, provers)
+  }
+
+  /** Takes back what the pins that a peer has declined have earned in the current epoch. */
+  async forfeit (peer: string, cids: readonly string[]): Promise<void> {
+    const [{ epoch }, { ledger, clock }] = [this.#credits, this.#context]
+    const bytes = this.#credits.take(peer, cids)
+    const isCurrent = ledger.policy !== undefined && epochAt(ledger.policy, clock.now()) === epoch
+    if (bytes > 0 && isCurrent) await this.journal.deduct(epoch, peer, bytes)
+  }
+
+  /** Returns the size of a pin, if an audit has revealed it. */
+  sizeOf (cid: string): number | undefined {
+    return this.#catalog.find(cid)?.size ?? undefined
   }
 
   /**
@@ -126,8 +141,9 @@ export class Auditor {
     /** Audits one peer. Returns false if this auditor itself appears to be offline. */
     const audit = async (peer: string): Promise<boolean> => {
       if (await this.journal.has(epoch, slot, peer)) return true
-      const { audit: first, retry } = await this.#examiner.audit(peer, round, options)
+      const { audit: first, portions = [], retry } = await this.#examiner.audit(peer, round, options)
       await this.#note(epoch, slot, peer, first)
+      this.#credits.add(epoch, peer, portions)
       if (retry !== undefined) {
         retries.push(
           this.#notify(peer, first, options),

@@ -46,6 +46,8 @@ export interface Round {
 
 export interface Attempt {
   readonly audit: AuditJson
+  /** The pins that the audit pays for. Present if the verdict is `pass`. */
+  readonly portions?: readonly Portion[]
   /** Present if the verdict is `open`. Waits, repeats the challenge, and resolves with the final verdict. */
   readonly retry?: (options: AbortOptions) => Promise<AuditJson>
 }
@@ -96,7 +98,9 @@ export class Examiner {
             retry: async (later) => ({ ...audit, verdict: await this.#retry(question, subject, round, later) })
           }
         }
-        if (pin.size !== 0) return { audit: { ...details, ...unpaidPartOf(portions, duplicateBytes), verdict: 'pass' } }
+        if (pin.size !== 0) {
+          return { audit: { ...details, ...unpaidPartOf(portions, duplicateBytes), verdict: 'pass' }, portions }
+        }
       }
       portions = portions.filter((portion) => portion.pin !== pin)
     }
@@ -232,8 +236,10 @@ export class Examiner {
       await clock.sleep(Math.max(0, after - timeSince(clock, failedAt)), options)
       if (await this.#failureOf(question, subject.pin, round, options) === undefined) return 'late'
     }
-    // Do not penalize a peer for a pin that was removed or reallocated in the meantime.
-    return await this.#isStillPaid(subject) ? 'missed' : 'late'
+    // Do not penalize a peer for a pin that was removed or reallocated in the meantime, unless it has caused that itself.
+    const pin = await this.#context.consensus.log.pinset.get(CID.parse(subject.pin.cid))
+    const isDeclined = pin !== undefined && this.#context.wasDeclined?.(subject.peer, pin) === true
+    return isDeclined || await this.#isStillPaid(subject) ? 'missed' : 'late'
   }
 
   async #isStillPaid ({ peer, pin: { cid, size } }: Subject): Promise<boolean> {

@@ -42,6 +42,18 @@ export class Journal {
     await this.#put(epoch, `a/${peer}/${slot}`, audit)
   }
 
+  /** Takes bytes away from the passed audits of a peer. */
+  async deduct (epoch: number, peer: string, total: number): Promise<void> {
+    let left = total
+    for (const [slot, audit] of await this.#all<AuditJson>(epoch, `a/${peer}/`)) {
+      const taken = audit.verdict === 'pass' ? Math.min(left, audit.bytes) : 0
+      if (taken === 0) continue
+      left -= taken
+      const held = audit.heldBytes === undefined ? {} : { heldBytes: audit.heldBytes - taken }
+      await this.note(epoch, Number(slot), peer, { ...audit, ...held, bytes: audit.bytes - taken })
+    }
+  }
+
   async worked (epoch: number, slot: number): Promise<void> {
     await this.#put(epoch, `s/${slot}`, null, true)
   }

@@ -32,7 +32,7 @@ export class SelfRepair {
     const [key, isMissed] = [cid.toString(), audit.verdict === 'missed']
     const value = `${isMissed ? 'missed' : 'failed'} an audit by ${auditor} (${audit.question}: ${audit.reason}). ${
       isMissed
-        ? 'This reduces the pay for the epoch. Run "pinswarm ipfs verify --full --repair" to check all files'
+        ? `This reduces the pay for the epoch. Run "pinswarm ipfs verify --full --repair" to check all files. If this machine blocks the file on purpose, run "pinswarm rewards decline ${key}" instead`
         : 'The machine checks and repairs this file now'
     }`
     this.counts[isMissed ? 'missed' : 'failed']++

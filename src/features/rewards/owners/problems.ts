@@ -1,9 +1,11 @@
 /** Finds the problems that would leave an owner unpaid. */
-import { listText } from '../../../base/format-list.ts'
+import { listText, shortList } from '../../../base/format-list.ts'
+import { machineName } from '../../../cluster/members/machine-name.ts'
+import { versionPrefix } from '../../../model/pin/versions.ts'
 import { addressProblem } from '../address-check.ts'
 import type { RewardsContext } from '../context.ts'
 import { beginOf, recentEpochs } from '../policy.ts'
-import type { OwnerJson } from '../views.ts'
+import type { DeclinedJson, OwnerJson } from '../views.ts'
 
 const maxListed = 10
 
@@ -42,3 +44,19 @@ export async function omissions ({ self, ledger, clock }: RewardsContext): Promi
     }, so it earned nothing then. Contact the payer, whose ledger may be incomplete`
   ]
 }
+
+/** Tells an owner and the payer about the declined files that no other machine has taken. */
+export const declineProblems = (
+  self: string,
+  declined: ReadonlyMap<string, readonly DeclinedJson[]>,
+  nameOf: (peer: string) => string | undefined
+): readonly string[] =>
+  [...declined].flatMap(([peer, files]) => {
+    const staying = files.filter(({ state }) => state === 'stays')
+      .map(({ cid, name }) => name.replace(versionPrefix, '') || cid)
+    if (staying.length === 0) return []
+    const who = peer === self ? 'this machine' : machineName(peer, nameOf(peer) ?? '')
+    return `${who} has declined ${
+      shortList(staying)
+    }, but still stores that without pay, because no other machine has taken it. The payer must admit another machine, or set fewer copies`
+  })

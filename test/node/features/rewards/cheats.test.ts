@@ -3,7 +3,7 @@
  * lab:cheats`.
  */
 import { expect, it } from 'vitest'
-import { cheats, losing, lostShare, measure } from '../../../runs/rewards/cheats.ts'
+import { cheats, decliningLate, losing, lostShare, measure } from '../../../runs/rewards/cheats.ts'
 import { isWithin } from '../../../runs/rewards/law.ts'
 
 it.each(cheats)('$name', { timeout: 60_000 }, async (cheat) => {
@@ -20,3 +20,9 @@ it('detects a loss of 5 % of the blocks at the rate that sampling theory predict
   expect(missed).toSatisfy((hits: number) => isWithin(hits, asked, lostShare(percent), 1e-5))
   expect(seen).toSatisfy((hits: number) => isWithin(hits, days, losing(percent).predicted.seen, 1e-5))
 })
+
+it.each([1, 2, 3])('declining a lost file when challenged earns no more than honesty, seed %i', async (seed) => {
+  const { pay, missed } = await measure(decliningLate, 1, seed)
+  expect(missed).toBeGreaterThan(0)
+  expect(pay).toBeLessThanOrEqual(1)
+}, 60_000)

@@ -11,6 +11,7 @@ import { collect, testCid } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
 import { type Member, MemoryCommunity } from '../../../src/features/rewards/in-memory.ts'
 import { type Content, contentOf, idOfKey, keyNamed, leavesOf } from '../../../src/features/rewards/values.ts'
+import { ctlOf } from './ctl.ts'
 
 const contents = Array.from({ length: 12 }, (_, index) => contentOf(leavesOf(`content ${index}`, 4)))
 const [first = expect.unreachable()] = contents
@@ -77,6 +78,39 @@ async function open (terms: Partial<Terms> = {}, auditors = ['payer'], replicati
     }
   }
 }
+
+describe('a declined file', { timeout: 240_000 }, () => {
+  it('stays while nobody can take it, moves once somebody can, and causes no missed audit', async () => {
+    const { community, payer, admit, cutOff, holders, until, lose } = await open()
+    const [{ cid }, other, owner] = [first.root, contents[1]?.root.cid ?? expect.unreachable(), await admit('owner')]
+    for (const each of [cid, other]) await payer.peer.pin(each)
+    const overviewOf = async ({ rewards }: Member) => await rewards.overview(new Map(), {})
+    await community.runTo(1)
+    await owner.rewards.standings.declined.set(cid, true, {})
+    // The owner's IPFS node no longer returns the file.
+    cutOff.add('owner')
+    lose(owner)
+    for (const member of [owner, payer]) {
+      await until(async () =>
+        expect((await overviewOf(member)).problems.join()).toContain('no other machine has taken it')
+      )
+    }
+    expect(await holders(cid)).toEqual(ids(payer, owner))
+    expect((await overviewOf(payer)).owners).toMatchObject([{ declined: { files: 1, bytes: first.size } }])
+    expect(await (await ctlOf(owner.rewards))('decline')).toContain(`${cid} is declined, and stays here, because`)
+
+    const next = await admit('next')
+    await until(async () => expect(await holders(cid)).toEqual(ids(payer, next)))
+    // Rebalancing would add a third copy, if the owner were not excluded for longer than a day.
+    await community.runTo(40)
+    expect([await holders(cid), await holders(other)]).toEqual([ids(payer, next), ids(payer, owner, next)])
+    expect([payer.rewards.auditCounts.missed, (await overviewOf(owner)).problems]).toEqual([0, []])
+
+    cutOff.clear()
+    await owner.rewards.standings.declined.set(cid, false, {})
+    await until(async () => expect(await holders(cid)).toContain(owner.id))
+  })
+})
 
 describe('allocations', { timeout: 240_000 }, () => {
   it('never go to a stranger or an unpaid owner, and a small community accepts content and is repaired later', async () => {
