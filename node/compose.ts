@@ -69,6 +69,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       ...server,
       downloads,
       names: server.peer.names,
+      editor: server.peer,
       outside: await outsideOf(server)
     })
     const sharing = await prepared.sharing.attach(server, hooks.list, downloads.count)

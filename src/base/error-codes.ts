@@ -7,6 +7,7 @@
 export type ErrorCode =
   | 'account_suspended'
   | 'conflict'
+  | 'content_denied'
   | 'content_shrunk'
   | 'content_unavailable'
   | 'damaged_copy'
@@ -92,6 +93,7 @@ const statuses = new Map<ErrorCode | undefined, number>([
   ['drain_refused', 409],
   ['gc_refused', 409],
   ['name_not_found', 404],
+  ['content_denied', 409],
   ['content_shrunk', 409],
   ['edit_refused', 409],
   ['encryption_unsupported', 409],

@@ -11,7 +11,7 @@ import type { EncryptionMark } from '../content/versions/encryption-mark.ts'
 import type { Names } from '../content/versions/names.ts'
 import type { IpfsConnector } from '../model/blocks/connector.ts'
 import type { Lag } from '../model/log-progress.ts'
-import type { ContentState, PinEditing } from '../model/pin/editing.ts'
+import type { ContentState, OpenErasure, PinEditing } from '../model/pin/editing.ts'
 import type { Pin, PinOptions } from '../model/pin/pin.ts'
 import type { PingValue } from '../network/monitor/metric.ts'
 import type { Monitor } from '../network/monitor/monitor.ts'
@@ -123,6 +123,8 @@ export interface PinEditor extends PinEditing, Startable {
   readonly retentionProblem?: (() => string | undefined) | undefined
   /** Returns the cause and the remedy if an encrypted name has plaintext from a server that was apart. @internal */
   readonly plaintextProblem?: ((options: AbortOptions) => Promise<string | undefined>) | undefined
+  /** Lists the erasures that this peer has requested, and that have left content. @internal */
+  readonly openErasures?: ((options: AbortOptions) => AsyncIterable<OpenErasure>) | undefined
   /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }

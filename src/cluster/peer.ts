@@ -26,7 +26,7 @@ import type { PinsFilter } from '../pinset/reader/pinset.ts'
 import { assemblePeer, type PeerServices } from './assembly/assembly.ts'
 import type { ReplicationFactory, ReplicationService } from './assembly/replication-service.ts'
 import type { Cluster, ClusterEvents } from './cluster.ts'
-import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
+import type { PeerComponents, PeerContext, PeerOptions, PinEditor } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
 import { peerStorage, repoStat } from './ipfs/repo-stat.ts'
 import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
@@ -207,6 +207,10 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   }
   get pinErase (): Cluster['pinErase'] {
     return this.#parts.editor?.pinErase
+  }
+  /** @internal */
+  get openErasures (): PinEditor['openErasures'] {
+    return this.#parts.editor?.openErasures
   }
   /** @internal */
   get recovery (): Cluster['recovery'] {

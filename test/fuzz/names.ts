@@ -11,9 +11,11 @@ import { followLinks } from '../../src/content/sites/symlinks.ts'
 import { correctionJson } from '../../src/content/versions/edit-json.ts'
 import { versionJson } from '../../src/content/versions/version-json.ts'
 import { decodeSample, encodeSample, type Sample } from '../../src/features/customers/samples.ts'
+import { decodeErasure } from '../../src/features/editing/open-erasures.ts'
 import { decodeFolderRecord, encodeFolderRecord, type StoredRecord } from '../../src/features/folders/record-codec.ts'
 import { emptyRecord } from '../../src/features/folders/record.ts'
 import { readPublish } from '../../src/features/publishing/publish-decoder.ts'
+import { readDenylist } from '../../src/features/sharing/denylists/read-denylist.ts'
 import type { PublishPart } from '../../src/network/rpc/methods.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { collect } from '../contract/values.ts'
@@ -125,6 +127,28 @@ export const nameDecoders: readonly Decoder[] = [
       )
     ],
     decode: (bytes) => [decodeRequest, decodeDescription].map((decode) => decode(new TextDecoder().decode(bytes)))
+  },
+  {
+    name: 'denylist',
+    errors,
+    seeds: () => [
+      new TextEncoder().encode(
+        `version: 1\nhints: {a: b}\n---\n# note\n/ipfs/bafkqaaa/a%20b/* a:b\n!/ipns/example.org/a\n//${
+          'ab'.repeat(32)
+        }\n//Qm${'a'.repeat(44)}`
+      )
+    ],
+    decode: async (bytes) => await (await readDenylist([bytes])).list.verdictOf('example.org', 'a')
+  },
+  {
+    name: 'erasure',
+    errors: [],
+    seeds: () => [
+      new TextEncoder().encode(
+        '{"name":"a","reason":"kubo","requested_at":1,"target":[{"cid":"bafkqaaa","max_depth":-1}]}'
+      )
+    ],
+    decode: decodeErasure
   },
   {
     name: 'site-links',

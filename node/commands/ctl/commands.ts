@@ -103,6 +103,11 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       async () => (await import('./commands/share/share.ts')).share
     ),
     unshare: lazy('End public and private links', async () => (await import('./commands/share/unshare.ts')).unshare),
+    deny: lazy('Take a file down on every gateway', async () => (await import('./takedown/deny.ts')).deny),
+    erase: lazy(
+      'Delete a file from all versions and machines',
+      async () => (await import('./takedown/erase.ts')).erase
+    ),
     account: lazy(
       'Show the usage and the quota of an upload token',
       async () => (await import('./commands/account.ts')).account
@@ -279,6 +284,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
         remove: lazy(
           'End the pay of a machine, and move its files',
           async () => (await import('./rewards/membership.ts')).remove
+        ),
+        decline: lazy(
+          'Decline to store a file on this machine',
+          async () => (await import('./rewards/decline.ts')).decline
         ),
         leave: lazy(
           'Hand over the files of this machine, and leave',

@@ -17,10 +17,7 @@ export function explainUnsupported (cause: unknown, action: string): never {
 }
 
 /** Yields the results, and passes any error to `explainUnsupported`. */
-export async function* supported (
-  results: AsyncIterable<JsonObject>,
-  action = 'edit or restore files'
-): AsyncGenerator<JsonObject> {
+export async function* supported<T> (results: AsyncIterable<T>, action = 'edit or restore files'): AsyncGenerator<T> {
   try {
     yield* results
   } catch (cause) {

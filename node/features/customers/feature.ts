@@ -5,6 +5,7 @@ import { customerRoutes } from '../../../src/api/routes/customers.ts'
 import type { PeerContext } from '../../../src/cluster/components.ts'
 import type { Names } from '../../../src/content/versions/names.ts'
 import type { Downloads } from '../../../src/features/customers/downloads.ts'
+import { EraseRequests, type EraseRequestsComponents } from '../../../src/features/customers/erase-requests.ts'
 import { UsageSampler } from '../../../src/features/customers/sampler.ts'
 import { Samples } from '../../../src/features/customers/samples.ts'
 import type { Server } from '../../assembly/server.ts'
@@ -13,6 +14,7 @@ import type { Feature } from '../feature.ts'
 
 export interface CustomersComponents extends Pick<Server, 'store' | 'folder'> {
   readonly names: Names | undefined
+  readonly editor: EraseRequestsComponents['editor']
   readonly downloads: Downloads
   readonly outside: OutsideNetwork | undefined
 }
@@ -32,17 +34,19 @@ export async function outsideOf ({ ipfs, peer, limits }: Server): Promise<Outsid
 
 export function attachCustomers (
   context: PeerContext,
-  { store, folder, names, downloads, outside }: CustomersComponents
+  { store, folder, names, editor, downloads, outside }: CustomersComponents
 ): CustomersFeature {
   const components = { ...context, store, downloads, samples: new Samples(store) }
   // A follower cannot accept uploads, so it bills nobody.
   const { followerMode } = context.options
   const requests = followerMode ? undefined : names && new PinRequests({ ...components, names, outside })
+  const eraseRequests = new EraseRequests({ ...components, editor })
   return {
     requests,
-    services: [...followerMode ? [] : [new UsageSampler(components)], ...requests ? [requests] : []],
+    services: [...followerMode ? [] : [new UsageSampler(components), eraseRequests], ...requests ? [requests] : []],
     routes: customerRoutes({
       ...components,
+      eraseRequests,
       tokens: async () => await readTokens(folder),
       revokeToken: async (id) => await removeToken(folder, id),
       cancelRequests: async (owner) => await requests?.cancelAll(owner)

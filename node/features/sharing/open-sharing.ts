@@ -1,6 +1,7 @@
 /** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
 import { linkRoutes } from '../../../src/api/routes/links.ts'
 import { sharingRoutes, unreachedRoutes } from '../../../src/api/routes/sharing.ts'
+import { takedownRoutes } from '../../../src/api/routes/takedown.ts'
 import type { TabHost } from '../../../src/api/sharing/rpc-handlers.ts'
 import { serverLinks } from '../../../src/api/sharing/server-links.ts'
 import { type ComponentLogger, errorText, type Startable } from '../../../src/base/component.ts'
@@ -14,6 +15,8 @@ import { prefixOfOwner } from '../../../src/content/versions/syntax.ts'
 import type { MemberList } from '../../../src/features/access/member-list.ts'
 import type { OnSent } from '../../../src/features/customers/downloads.ts'
 import { unreachedServers } from '../../../src/features/editing/unreached.ts'
+import { clusterReader } from '../../../src/features/sharing/cluster-reader.ts'
+import { combinedDenials } from '../../../src/features/sharing/denylists/denials.ts'
 import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
 import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
@@ -22,11 +25,13 @@ import type { LocalBlocks } from '../../../src/model/blocks/block-exchange.ts'
 import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
 import type { Pin } from '../../../src/model/pin/pin.ts'
 import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
+import type { Folder } from '../../folder/folder.ts'
 import type { KeyRing } from '../../ipfs/ipns/key-ring.ts'
 import type { PublicNode } from '../../ipfs/public/public-node.ts'
 import type { ConfigFile } from '../../settings/config-file.ts'
 import type { Feature } from '../feature.ts'
 import type { Announcing } from './announcing.ts'
+import { DenylistFolder } from './denylist-folder.ts'
 import { GatewayListener } from './gateway-listener.ts'
 import { gatewayRoutes } from './gateway-routes.ts'
 import { type IpnsAddresses, openIpnsAddresses } from './ipns-addresses.ts'
@@ -44,6 +49,7 @@ export interface SharingComponents {
   readonly logger: ComponentLogger
   readonly config: () => Config
   readonly file: ConfigFile
+  readonly folder: Pick<Folder, 'at'>
   /** Whether the peer serves HTTP APIs. If false, it runs no gateway either. */
   readonly hasApis: boolean
   readonly onSent?: OnSent | undefined
@@ -94,14 +100,17 @@ function tracking (
 }
 
 export async function openSharing (components: SharingComponents): Promise<Sharing> {
-  const { peer, list, members, upload, publicNode, store, logger, config, file, hasApis, onSent } = components
+  const { peer, list, members, upload, publicNode, store, logger, config, file, folder, hasApis, onSent } = components
   const { self, connector, consensus, freshness, clock, withdrawals: { records } } = peer.context
   const isBlocked = (pin: Pin): boolean => isSuspended(records, ownerOfPin(pin))
   const log = logger.forComponent('gateway')
   const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
   const { network } = listeners()
+  const denylists = new DenylistFolder(folder.at('denylists'), { clock, log })
+  const denials = combinedDenials(records, denylists.lists)
+  const denying = { denials, readerOf: (pin: Pin) => clusterReader({ connector, members, clock }, pin) }
   const content = new PublicContent(
-    { self, pinset: consensus.log.pinset, connector, store, clock, log, isBlocked },
+    { self, pinset: consensus.log.pinset, connector, store, clock, log, isBlocked, denying },
     servesAll({ network, gateway: config().gateway }) ? 'all' : 'shared'
   )
   records.listen((target) => {
@@ -129,7 +138,21 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const refusesProbe = (): boolean => announcing?.gatewayAddress?.decide().omission !== undefined
       const names = { resolveName, resolveOwn: ipns.resolveOwn }
       return gatewayServer(
-        { ...names, content, isSyncing, refusesProbe, links, connector, members, upload, clock, log, logger, onSent },
+        {
+          ...names,
+          content,
+          denials,
+          isSyncing,
+          refusesProbe,
+          links,
+          connector,
+          members,
+          upload,
+          clock,
+          log,
+          logger,
+          onSent
+        },
         () => config().gateway ?? initial
       )
     },
@@ -171,9 +194,16 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       ...unreachedRoutes(async (abort) => (await unreachedServers(peer.context, abort)).servers),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
       ...ipns.routes,
-      ...linkRoutes(service)
+      ...linkRoutes(service),
+      ...takedownRoutes({ peer, connector, members, clock })
     ],
-    services: [tracker, links, gateway, announcing, ...ipns.services, servingTabs].filter((each) => each !== undefined),
-    problems: [{ name: 'site', find: async (options) => await gateway.unservedSites(options) }, ...ipns.problems]
+    services: [denylists, tracker, links, gateway, announcing, ...ipns.services, servingTabs].filter((each) =>
+      each !== undefined
+    ),
+    problems: [
+      { name: 'site', find: async (options) => await gateway.unservedSites(options) },
+      { name: 'denylist', find: async () => hasGateway || network ? await denylists.problem() : undefined },
+      ...ipns.problems
+    ]
   }
 }

@@ -10,6 +10,7 @@ import { ApiResponse } from '../http/response.ts'
  * caller owns.
  */
 const ownConflicts = new Set<ErrorCode | undefined>([
+  'content_denied',
   'content_shrunk',
   'edit_refused',
   'heads_changed',

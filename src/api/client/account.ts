@@ -65,6 +65,11 @@ export interface AccountClient {
    * progress for 10 seconds, and with the error code `name_not_found` if it is removed.
    */
   waitUntilSafe: (version: Pick<NameVersion, 'name' | 'cid'>, options?: AccountWaitOptions) => Promise<void>
+  /**
+   * Asks the server to erase the files that have been removed or replaced so far, instead of keeping them restorable. It
+   * does so within two days, and reports no result. Servers up to 0.7.0 refuse this.
+   */
+  eraseRemoved: (options?: AbortOptions) => Promise<void>
 }
 
 /** Describes a file in each state. */
@@ -78,6 +83,7 @@ export const stateTexts: Readonly<Record<FileState, string>> = {
 
 export const accountClient = (client: JsonClient): AccountClient => ({
   get: async (options) => await clientOf(accountApi, client, options).account(),
+  eraseRemoved: async (options) => await clientOf(accountApi, client, options).accountErase(),
   files: ({ name, signal } = {}) =>
     clientOf(accountApi, client, { signal }).accountFiles({ name: name === undefined ? name : parseName(name) }),
   waitUntilSafe: async ({ name, cid }, { persists, onWait, interval = 1000, clock = systemClock, signal } = {}) => {

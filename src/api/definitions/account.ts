@@ -31,6 +31,12 @@ export const accountApi = define({
     returns: "the account of the token's owner",
     failures: noAccount
   }),
+  accountErase: route('POST', '/account/erase', ['publish']).about({
+    summary: 'Ask the server to erase the removed files of an upload token',
+    description: 'The requests of all accounts run together, at most once a day. The response is always the same.',
+    returns: 'the request is stored',
+    failures: { 400: 'the caller has no upload token' }
+  }),
   accountFiles: route('GET', '/account/files', ['publish'], {
     query: {
       name: optional(text).about('check only this name'),

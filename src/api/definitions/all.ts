@@ -29,6 +29,7 @@ import { rewardsApi } from './rewards.ts'
 import { settingsApi } from './settings.ts'
 import { sharingApi } from './sharing.ts'
 import { statementsApi } from './statements.ts'
+import { takedownApi } from './takedown.ts'
 import { tokensApi } from './tokens.ts'
 
 /**
@@ -47,6 +48,7 @@ export const allRoutes = {
   ...editingApi,
   ...rewardsEnabledApi,
   ...customersApi,
+  ...takedownApi,
   ...gatewayApi,
   ...healthApi,
   ...historyApi,
@@ -74,6 +76,7 @@ export const allRoutes = {
  */
 export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonly Scope[] } = {
   account: ['publish'],
+  accountErase: ['publish'],
   accountFiles: ['publish'],
   content: ['publish'],
   contentHead: ['publish'],

@@ -5,6 +5,7 @@ import { blockChunks } from '../../content/ipfs/dag/block-source.ts'
 import { carBlockHeader, carHeader } from '../../content/ipfs/dag/car-writer.ts'
 import { depthFirstCids } from '../../content/ipfs/dag/depth-first.ts'
 import type { ByteSpan } from '../../content/ipfs/dag/file-content.ts'
+import { entriesIn } from '../../content/ipfs/dag/find-content.ts'
 import { packed } from '../../content/ipfs/dag/pending-steps.ts'
 import type { UnixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
 import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
@@ -12,6 +13,7 @@ import { inlineBlock, repeatedLinksOf } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { badRequest } from '../errors.ts'
 import { choice } from '../routes/content-formats.ts'
+import type { EntryFilter } from './entry-filter.ts'
 import type { Target } from './target.ts'
 
 export interface CarRequest {
@@ -43,6 +45,10 @@ interface Step {
   readonly cid: CID
   /** The wanted bytes of a file part, counted from its start. Undefined if all are wanted. */
   readonly span?: ByteSpan | undefined
+  /** The name of the link, if it leads to an entry of a folder. */
+  readonly path?: string
+  /** Decides about this step, or about those below it once it is admitted. */
+  readonly filter?: EntryFilter | undefined
 }
 
 function* wholeSteps (cids: Iterable<CID>): Generator<Step> {
@@ -100,20 +106,31 @@ async function* carChunks (
 export async function* carFile (
   target: Pick<Target, 'cid' | 'onPath'>,
   request: CarRequest,
-  read: BlockSource
+  read: BlockSource,
+  filter?: EntryFilter
 ): AsyncGenerator<Uint8Array> {
   const { scope, hasDuplicates } = request
   const root: Step = {
     cid: target.cid,
-    span: await read.map(target.cid, (bytes) => spanOf({ cid: target.cid, bytes }, request))
+    span: await read.map(target.cid, (bytes) => spanOf({ cid: target.cid, bytes }, request)),
+    filter
+  }
+  const linksIn = ({ cid, span }: Step, bytes: Uint8Array): Iterable<Step> => {
+    if (scope === 'entity') return entityLinks(unixFsNode(cid, bytes), span)
+    if (scope === 'block') return []
+    return (filter && entriesIn({ cid, bytes })) ?? wholeSteps(packed(repeatedLinksOf(cid, bytes)))
   }
   const below = depthFirstCids(
     root,
     {
-      children: ({ cid, span }, bytes): Iterable<Step> => {
-        if (scope === 'entity') return entityLinks(unixFsNode(cid, bytes), span)
-        return scope === 'all' ? wholeSteps(packed(repeatedLinksOf(cid, bytes))) : []
-      },
+      children: (step, bytes) =>
+        filter === undefined
+          ? linksIn(step, bytes)
+          : Array.from(linksIn(step, bytes), (link) => ({ ...link, filter: step.filter })),
+      admit: filter && (async (step) => {
+        const next = await step.filter?.(step.path ?? '', step.cid)
+        return next && { ...step, filter: next }
+      }),
       key: ({ cid, span }) => hasDuplicates || span !== undefined ? undefined : cid.toString()
     },
     read

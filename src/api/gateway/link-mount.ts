@@ -27,6 +27,7 @@ export async function linkMount (
     root: opened.link.content,
     title: names.findLast((name) => name !== '') ?? 'Shared folder',
     expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
+    pinPath: { root: opened.pin.cid, segments: opened.link.path.split('/').filter((name) => name !== '') },
     prefixLength: 2,
     access,
     customer: { owner: ownerOfPin(opened.pin), kind: 'link' },

@@ -4,6 +4,7 @@ import { plainCid } from '../../base/encoding/content-name.ts'
 import { segmentsOf } from '../../content/sites/redirects.ts'
 import type { DownloadKind } from '../../features/customers/downloads.ts'
 import type { Access } from '../../features/sharing/public-content.ts'
+import type { PathRoot } from '../../model/blocks/denial.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
@@ -48,6 +49,10 @@ export interface Mount {
    * from `root` to `base`.
    */
   readonly ipfsPath?: string
+  /** The IPNS name that leads to the mounted content, which denylists can name too. */
+  readonly ipnsRoot?: PathRoot | undefined
+  /** The path from the root of the pin to `root`, on which a folder may be denied. */
+  readonly pinPath?: { readonly root: CID, readonly segments: readonly string[] }
   /** The customer for whom the sent bytes count. A request by CID counts for nobody. */
   readonly customer?: { readonly owner: string | undefined, readonly kind: DownloadKind }
   /** Additional response headers. */

@@ -9,6 +9,7 @@ import type { Access } from '../../features/sharing/public-content.ts'
 import type { MemberBlocks } from '../../model/blocks/block-sources.ts'
 import { type BlockRun, inlineBlock } from '../../model/blocks/block.ts'
 import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { Denials, Denied } from '../../model/blocks/denial.ts'
 import type { Throttle } from '../../network/bandwidth/throttle.ts'
 import { ApiError } from '../errors.ts'
 import type { CacheView, ValueKind } from './content-cache.ts'
@@ -16,6 +17,7 @@ import { noCache } from './content-cache.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'
 import type { BlockOrigins, RequestBlocks } from './request-blocks.ts'
+import { gone, isDenied, type Trail } from './trail.ts'
 
 /** Returns a block of public content. It is bound to one request, and rejects once that request has ended. */
 export interface Read extends BlockSource {
@@ -23,12 +25,18 @@ export interface Read extends BlockSource {
   readonly allow: (cid: CID) => Promise<unknown>
   /** Like `allow`, and then returns a cached value. Otherwise, calls `compute`, and caches any result but undefined. */
   readonly cached: <T>(kind: ValueKind<T>, cid: CID, compute: () => Promise<T>) => Promise<T>
+  /** Returns the rules as of the last check of access, or undefined if nothing is denied. */
+  readonly denied: () => Denied | undefined
+  /** The trail of each CID that the request has resolved. The response ends if one of them is denied later. */
+  readonly trails: Map<string, Trail>
 }
 
 export interface ReaderComponents {
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'> & Partial<Pick<PeerConnector, 'servedRun'>>
   /** Supplies the blocks that this peer lacks. They are not stored. */
   readonly members: Pick<MemberBlocks, 'fetchNow'>
+  /** @default nothing is denied */
+  readonly denials?: Denials | undefined
   /** Limits the bandwidth of responses. @default no limit */
   readonly upload?: Throttle | undefined
   readonly clock: Clock
@@ -73,9 +81,18 @@ export async function authorize (
   const isCacheOnly = /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
   // `only-if-cached` asks whether this peer stores the content. The cache also has blocks of other peers.
   const cache = isCacheOnly ? noCache : memory.cache
+  const trails = new Map<string, Trail>()
+  let denied: Denied | undefined
+  /** The block that was last found not to be denied. Each block is requested several times in a row. */
+  let lastAllowed: CID | undefined
   const check = async (): Promise<Access> => {
+    const current = await components.denials?.()
+    const isChanged = current !== denied
+    if (isChanged) [denied, lastAllowed] = [current, undefined]
+    if (isChanged && await isDenied(denied, [[root, ''], ...[...trails.values()].flat()])) throw gone()
     const granted = await access()
     if (granted === undefined) throw isCacheOnly ? notCached() : notFound()
+    if (isChanged && await denied?.has(granted.pin.cid) === true) throw gone()
     return granted
   }
   let [checked, checkedAt] = [check(), clock.now()]
@@ -84,6 +101,10 @@ export async function authorize (
     if (timeSince(clock, checkedAt) >= recheckInterval) [checked, checkedAt] = [check(), clock.now()]
     const granted = await checked
     if (!granted.followsLinks && !cid.equals(root)) throw notFound()
+    if (denied !== undefined && cid !== lastAllowed) {
+      if (await denied.has(cid)) throw gone()
+      lastAllowed = cid
+    }
     signal.throwIfAborted()
     return granted
   }
@@ -151,6 +172,8 @@ export async function authorize (
     runs: connector.servedRun && runs,
     allow,
     cached,
+    denied: () => denied,
+    trails,
     chunk: blocks.chunk.bind(blocks)
   })
 }

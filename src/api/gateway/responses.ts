@@ -11,6 +11,7 @@ import { hasCopyOf, respondWith, seekable } from '../http/representation.ts'
 import { ApiResponse } from '../http/response.ts'
 import { carFile, carRequest } from './car.ts'
 import { fileType } from './content-type.ts'
+import { filterOf } from './entry-filter.ts'
 import { formatFor, formatTypes } from './formats.ts'
 import type { Mount, Visit } from './mount.ts'
 import { redirect } from './mount.ts'
@@ -165,13 +166,13 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       return serve({ type: htmlType, etag, isGenerated: true, body: () => ({ body: blockPage(block) }) }, exchange)
     }
     case 'tar':
-      return archive(formatTypes.tar, 'x-tar', tarFile(cid, exchange.read))
+      return archive(formatTypes.tar, 'x-tar', tarFile(cid, exchange.read, { filter: filterOf(cid, exchange.read) }))
     case 'car': {
       const request = carRequest(exchange.query, parameters)
       const dups = request.hasDuplicates ? 'y' : 'n'
       const tag = ['car', target.roots[0], request.scope, dups, ...request.range ?? []].join('.')
       const type = `${formatTypes.car}; version=1; order=dfs; dups=${dups}`
-      return archive(type, tag, carFile(target, request, exchange.read))
+      return archive(type, tag, carFile(target, request, exchange.read, filterOf(cid, exchange.read)))
     }
     default: {
       const extension = name === 'raw' ? 'bin' : name.replace('dag-', '')

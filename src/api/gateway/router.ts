@@ -8,8 +8,10 @@ import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { parsePath } from '../../content/ipfs/dag/resolve.ts'
 import { withQuery } from '../../content/sites/redirects.ts'
 import { ownerOfName, sitePrefix } from '../../content/versions/syntax.ts'
+import { ipnsRootOf } from '../../features/sharing/denylists/denylist.ts'
 import { linkSegment } from '../../features/sharing/private-links/token.ts'
 import type { Access, PublicContent, Serve } from '../../features/sharing/public-content.ts'
+import type { PathRoot } from '../../model/blocks/denial.ts'
 import { pinWith } from '../../model/pin/pin.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { ApiResponse } from '../http/response.ts'
@@ -18,10 +20,12 @@ import { canonicalName, IpnsNames, recordResponse, wantsRecord } from './ipns.ts
 import { linkMount, type LinkSource } from './link-mount.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound, pathBelowName, redirect, rootCid } from './mount.ts'
+import type { ReaderComponents } from './reader.ts'
 import { subdomainOf } from './subdomains.ts'
+import { gone, isDenied } from './trail.ts'
 import { unservedSites } from './unserved-sites.ts'
 
-export interface RouterComponents extends IpnsComponents {
+export interface RouterComponents extends IpnsComponents, Pick<ReaderComponents, 'denials'> {
   /** Opens the private links that the gateway serves. @default private links are not served */
   readonly links?: LinkSource | undefined
   /**
@@ -95,14 +99,16 @@ export class Router {
     const { host } = visit
     const config = this.#config()
     if (Object.hasOwn(config.sites, host)) {
-      return { ...this.#cidMount(plainCid(config.sites[host] ?? ''), onSite, visit), cacheControl: 'no-cache' }
+      const mount = this.#cidMount(plainCid(config.sites[host] ?? ''), onSite, visit)
+      return { ...mount, ipnsRoot: await this.#allowedName(host), cacheControl: 'no-cache' }
     }
     const subdomain = subdomainOf(visit, config)
     if (subdomain instanceof ApiResponse) return subdomain
     if (subdomain?.namespace === 'ipfs') return this.#cidMount(rootCid(subdomain.name), onSubdomain, visit)
     if (subdomain?.namespace === 'ipns') return await this.#ipnsRoute(subdomain.name, onSubdomain, visit)
     if (config.ipns.includes(host) && mayBeSite(host, config)) return await this.#ipnsRoute(host, onSite, visit)
-    return isSiteHost(host, config) ? await this.#nameMount(sitePrefix + host, onSite, visit) : undefined
+    if (!isSiteHost(host, config)) return undefined
+    return { ipnsRoot: await this.#allowedName(host), ...await this.#nameMount(sitePrefix + host, onSite, visit) }
   }
 
   async #byPath (visit: Visit): Promise<Route> {
@@ -161,7 +167,15 @@ export class Router {
     }
   }
 
+  /** Throws before a denied name is resolved. */
+  async #allowedName (name: string): Promise<PathRoot> {
+    const root = ipnsRootOf(name)
+    if (await isDenied(await this.#components.denials?.(), [[root, '']])) throw gone()
+    return root
+  }
+
   async #ipnsRoute (name: string, place: Place, visit: Visit): Promise<Route> {
+    const ipnsRoot = await this.#allowedName(name)
     const own = await this.#components.resolveOwn?.(name, visit)
     if (own !== undefined && own.record === undefined && wantsRecord(visit)) {
       throw new ApiError(503, 'the record of the current version has not been signed yet. Try again soon')
@@ -172,9 +186,11 @@ export class Router {
     const mount: Mount = {
       ...this.#cidMount(root, place, visit),
       base: segments,
+      ipnsRoot,
       cacheControl: `public, max-age=${Math.max(0, Math.floor(lifetime / 1000))}`,
       ipfsPath: `/ipns/${name}`
     }
+    if (await isDenied(await this.#components.denials?.(), [[root, '']])) throw gone()
     return wantsRecord(visit) ? await recordResponse(name, resolved, mount, visit) : mount
   }
 }

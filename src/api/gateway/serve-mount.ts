@@ -27,11 +27,15 @@ const siteHeaders: HeaderList = [['Vary', 'Accept-Encoding']]
 
 export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   const { mount, path, segments, read } = exchange
-  const { base = [], fileName = base.at(-1) ?? '', prefixLength, ipfsPath } = mount
+  const { base = [], fileName = base.at(-1) ?? '', prefixLength, ipfsPath, ipnsRoot, pinPath } = mount
   const isSite = prefixLength === 0
+  if (pinPath !== undefined && read.denied() !== undefined) await findTarget(pinPath.root, pinPath.segments, read)
   const above = base.length === 0 ? undefined : await findTarget(mount.root, base, read)
   const top = base.length === 0 ? mount.root : above?.cid
   if (top === undefined) throw notFound()
+  if (ipnsRoot !== undefined) {
+    read.trails.set(top.toString(), [...read.trails.get(top.toString()) ?? [[top, '']], [ipnsRoot, '']])
+  }
   const page = isSite ? await requestedPage(top, exchange) : undefined
   const found = isSite ? page?.target : await findTarget(top, segments.slice(prefixLength), read)
   // Prepend the blocks that lead from the root to `base`. If an IPNS record points to a path below a CID, the client

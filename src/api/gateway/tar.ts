@@ -7,6 +7,7 @@ import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { isWindowsFolderMode } from '../../content/ipfs/dag/folder-mode.ts'
 import { ApiError } from '../errors.ts'
+import type { EntryFilter } from './entry-filter.ts'
 
 const recordSize = 512
 /** The largest number that fits the 11 octal digits of the size and time fields. */
@@ -74,7 +75,8 @@ async function* entriesOf (
   node: ContentNode,
   path: string,
   read: BlockSource,
-  defaultTime: number
+  defaultTime: number,
+  filter: EntryFilter | undefined
 ): AsyncGenerator<Uint8Array> {
   const { kind, mtime = defaultTime } = node
   const size = kind === 'file' ? Number(node.size) : 0
@@ -87,8 +89,10 @@ async function* entriesOf (
     yield padding(size)
   } else if (kind === 'directory') {
     for await (const { name, cid } of node.entries()) {
+      const below = await filter?.(name, cid)
+      if (filter !== undefined && below === undefined) continue
       checkName(name, path)
-      yield* entriesOf(await readContent(cid.toString(), read), `${path}/${name}`, read, defaultTime)
+      yield* entriesOf(await readContent(cid.toString(), read), `${path}/${name}`, read, defaultTime, below)
     }
   }
 }
@@ -98,15 +102,17 @@ export interface TarOptions {
   readonly name?: string | undefined
   /** The modification time of entries that store none, in Unix seconds. @default 0 */
   readonly mtime?: number | undefined
+  /** @default all entries are included */
+  readonly filter?: EntryFilter | undefined
 }
 
 /** Yields an archive with one top-level entry. */
 export async function* tarFile (
   cid: CID,
   read: BlockSource,
-  { name = cid.toString(), mtime = 0 }: TarOptions = {}
+  { name = cid.toString(), mtime = 0, filter }: TarOptions = {}
 ): AsyncGenerator<Uint8Array> {
   checkName(name, '')
-  yield* entriesOf(await readContent(cid.toString(), read), name, read, mtime)
+  yield* entriesOf(await readContent(cid.toString(), read), name, read, mtime, filter)
   yield new Uint8Array(2 * recordSize)
 }

@@ -8,8 +8,10 @@ import type { Folder } from '../../content/ipfs/dag/resolve.ts'
 import { findEntry } from '../../content/ipfs/dag/resolve.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { ApiError } from '../errors.ts'
+import { plainTrail } from './entry-filter.ts'
 import { readOutline } from './outline.ts'
 import type { Read } from './reader.ts'
+import { extended, gone, isDenied, type Trail } from './trail.ts'
 
 /** The block at the end of a path. */
 export interface Target {
@@ -47,7 +49,10 @@ function followValue (block: Block, segments: readonly string[]): Step | undefin
   throw new ApiError(501, 'the path ends inside a block. Request the whole block instead')
 }
 
-/** Returns the end of a path, or undefined if the path does not exist. Does not read the last block. */
+/**
+ * Returns the end of a path, or undefined if the path does not exist. Throws ApiError if it is denied.
+ * Does not read the last block, unless it may be a denied file with other attributes.
+ */
 export async function findTarget (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
   const roots = [root]
   const onPath: CID[] = []
@@ -64,14 +69,23 @@ export async function findTarget (root: CID, path: readonly string[], read: Read
     const found = await findEntry(cid, segments[0] ?? '', folderAt)
     return found && { cid: found, remainder: segments.slice(1) }
   }
+  const trail: Array<Trail[number]> = []
+  const requireAllowed = async (further: Trail): Promise<void> => {
+    if (await isDenied(read.denied(), further)) throw gone()
+    trail.push(...further)
+  }
+  await requireAllowed(extended(read.trails.get(root.toString()) ?? [[root, '']], path.join('/')))
   let cid = root
   for (let segments = path; segments.length > 0;) {
     const next = await follow(cid, segments)
     if (next === undefined) return undefined
     ;({ cid, remainder: segments } = next)
     roots.push(cid)
+    await requireAllowed([[cid, segments.join('/')]])
   }
   await read.allow(cid)
+  if (read.denied() !== undefined) await requireAllowed(await plainTrail(cid, read))
+  read.trails.set(cid.toString(), trail)
   return { cid, name: path.at(-1) ?? '', roots, onPath }
 }
 

@@ -16,7 +16,7 @@ import type { RestRoute, RouteContext } from './route.ts'
 type AccountFile = Infer<typeof accountApi.accountFiles.lines>
 type Inventory = Pick<InventorySource, 'check'> | undefined
 
-function uploadGrant ({ grant }: RouteContext): Grant {
+export function uploadGrant ({ grant }: RouteContext): Grant {
   if (grant !== undefined && isUploadToken(grant)) return grant
   throw badRequest('only an upload token has an account, and only on an API that requires credentials')
 }

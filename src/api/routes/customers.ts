@@ -4,20 +4,23 @@ import type { AbortOptions } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { PeerContext } from '../../cluster/components.ts'
-import { isSuspended } from '../../cluster/withdrawals/suspensions.ts'
+import { isSuspended, ownerOfSuspension, suspensionOf } from '../../cluster/withdrawals/suspensions.ts'
 import { minVersionBytes } from '../../content/versions/names.ts'
 import { ownerPattern, prefixOfOwner } from '../../content/versions/syntax.ts'
+import type { EraseRequests } from '../../features/customers/erase-requests.ts'
 import { monthlyUsage } from '../../features/customers/monthly-usage.ts'
 import { dateOf, type Samples } from '../../features/customers/samples.ts'
-import { setSuspended } from '../../features/customers/suspension.ts'
 import { customerOf, customersOf, type TokenQuota, usageByOwner } from '../../features/customers/usage.ts'
 import type { Customer } from '../../features/customers/views.ts'
+import { changeRecords } from '../../features/editing/admin-records.ts'
 import { allSettings, loadSettings, saveSettings } from '../../features/publishing/account-limits.ts'
 import { usageOf } from '../../features/publishing/usage.ts'
 import { isUploadToken } from '../auth/scopes.ts'
 import type { TokenRecord } from '../auth/tokens.ts'
+import { accountApi } from '../definitions/account.ts'
 import { customersApi } from '../definitions/customers.ts'
 import { ApiError, badRequest } from '../errors.ts'
+import { uploadGrant } from './account.ts'
 import { handle } from './handle.ts'
 import { clusterNames } from './names.ts'
 import type { RestRoute, RouteContext } from './route.ts'
@@ -29,6 +32,7 @@ export interface CustomersHost extends PeerContext {
   readonly revokeToken: (id: string) => Promise<unknown>
   /** Ends the requests that a customer has made through the Pinning Service API. */
   readonly cancelRequests: (owner: string) => Promise<void>
+  readonly eraseRequests: Pick<EraseRequests, 'add'>
 }
 
 /** Only upload tokens have a quota in bytes. */
@@ -64,7 +68,7 @@ async function* removeAccount (host: CustomersHost, context: RouteContext, owner
   }
   await host.consensus.log.settled()
   await requireCustomer(host, owner, { signal })
-  const unconfirmed = await setSuspended(host, owner, true, { signal })
+  const unconfirmed = await changeRecords(host, { withdraw: [suspensionOf(owner)] }, { signal })
   const tokens = (await host.tokens()).filter((token) => token.owner === owner && isUploadToken(token))
   for (const { id } of tokens) await host.revokeToken(id)
   await host.cancelRequests(owner)
@@ -85,12 +89,19 @@ export const customerRoutes = (host: CustomersHost, changes = new Mutex()): read
     const usage = await usageByOwner(host.consensus.log.pinset, { signal })
     const [quotas, settings] = [await quotasOf(host), await allSettings(host.store, { signal })]
     const dates = (await host.samples.dates({ signal })).filter((date) => date <= dateOf(clock.now()))
+    const suspended = Array.from(host.withdrawals.records.all())
+      .flatMap(({ target, isWithdrawn }) => isWithdrawn ? ownerOfSuspension(target) ?? [] : [])
     return {
-      customers: customersOf(usage, quotas, settings, (owner) => isSuspended(host.withdrawals.records, owner)),
+      customers: customersOf(usage, quotas, settings, new Set(suspended)),
       warning: objection && `The usage may be outdated, because ${objection}`,
       months: [...new Set(dates.map((date) => date.slice(0, 7)))].reverse()
     }
   }),
+  handle(
+    accountApi.accountErase,
+    async ({ request }, _, { owner }) => await host.eraseRequests.add(owner, request),
+    uploadGrant
+  ),
   handle(customersApi.customer, async ({ request }, { owner }) => await requireCustomer(host, owner, request)),
   handle(customersApi.customerSet, async ({ request }, { owner, body: { reset = [], ...given } }) => {
     if (Object.values(given).some((limit = 0) => limit < 0 || !Number.isSafeInteger(limit))) {
@@ -112,10 +123,12 @@ export const customerRoutes = (host: CustomersHost, changes = new Mutex()): read
       return await accountOf(host, owner, request)
     })
   }),
-  ...([[customersApi.customerSuspend, true], [customersApi.customerResume, false]] as const).map(([route, suspends]) =>
+  ...([[customersApi.customerSuspend, 'withdraw'], [customersApi.customerResume, 'lift']] as const).map((
+    [route, verb]
+  ) =>
     handle(route, async ({ request: { signal } }, { owner }) => {
       await requireCustomer(host, owner, { signal })
-      return { unconfirmed: await setSuspended(host, owner, suspends, { signal }) }
+      return { unconfirmed: await changeRecords(host, { [verb]: [suspensionOf(owner)] }, { signal }) }
     })
   ),
   handle(customersApi.customerRemove, (context, { owner }) => removeAccount(host, context, owner)),

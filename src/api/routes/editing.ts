@@ -3,19 +3,16 @@ import type { CID } from 'multiformats/cid'
 import { mapped } from '../../base/async/mapped.ts'
 import { parseDuration } from '../../base/encoding/go/duration.ts'
 import { parseGoTime } from '../../base/encoding/go/time.ts'
-import type { Codec } from '../../base/encoding/json-codec.ts'
 import type { EditResult, Recovery, RemovedSelection, RestoreResult } from '../../model/pin/editing.ts'
 import { pinToJson } from '../../model/pin/pin-json.ts'
 import { editingApi } from '../definitions/editing.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
-import { withKeepAlive } from '../http/keep-alive.ts'
-import type { ApiResponse } from '../http/response.ts'
-import { streamed } from '../http/stream.ts'
 import { cidOf, withCidText } from '../json/ids.ts'
 import { pinSelection } from '../query.ts'
 import type { Input } from './handle.ts'
 import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
+import { slowListing } from './slow-listing.ts'
 
 const unsupported = (): ApiError => new ApiError(404, 'this machine does not support editing and restoring files')
 const cidsOf = (cids: readonly string[]): readonly CID[] =>
@@ -46,17 +43,6 @@ function removedSelection ({ query, clock }: RouteContext, text = ''): RemovedSe
   )
   return { ...selection, since }
 }
-
-/**
- * Streams results that may be slow to arrive. The response starts at once and is kept alive, so that a proxy does not
- * time out.
- */
-const slowListing = <T>(
-  { request, clock }: RouteContext,
-  line: Codec<T>,
-  results: AsyncIterable<NoInfer<T>>
-): ApiResponse =>
-  streamed(request, withKeepAlive(mapped(results, (result) => `${JSON.stringify(line.encode(result))}\n`), clock))
 
 function recoveryOf ({ cluster: { recovery } }: RouteContext): Recovery {
   if (recovery === undefined) throw unsupported()

@@ -66,6 +66,7 @@ import { statelessTracker } from '../tracker/stateless.ts'
 import { usedPinsetHandlers } from '../used/handlers.ts'
 import { savedView, unallocatable } from '../used/partial-components.ts'
 import { UsedPinset } from '../used/used-pinset.ts'
+import { refuseDenied } from '../withdrawals/denials.ts'
 import { WithdrawalSet } from '../withdrawals/withdrawal-set.ts'
 import type { OtherServer } from '../withdrawals/withdrawals.ts'
 import { type WithdrawnConsensus, withdrawnConsensus } from '../withdrawals/withdrawn-pinset.ts'
@@ -438,12 +439,12 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, monitor, clock, options, lookup, consensus: { log } }: PeerContext,
+  { self, rpc, connector, monitor, clock, options, lookup, withdrawals, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   reachability: Reachability,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
-): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'prepareChoice' | 'refuseOffline'> => ({
+): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'prepareChoice' | 'refuseOffline' | 'checkBlock'> => ({
   self,
   rpc,
   connector,
@@ -455,6 +456,7 @@ const adderComponents = (
   allocate: pipeline.allocateNew.bind(pipeline),
   prepareChoice: pipeline.prepareChoice.bind(pipeline),
   refuseOffline: reachability.refuseOffline.bind(reachability),
+  checkBlock: (block) => refuseDenied(withdrawals.records, block),
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, abort = {}) => {

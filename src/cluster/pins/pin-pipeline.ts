@@ -29,6 +29,7 @@ import type { Purpose } from '../freshness/policy.ts'
 import { refusal } from '../freshness/refusals.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import type { Reachability } from '../members/reachability.ts'
+import { refuseDenied } from '../withdrawals/denials.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import type { DeferredAdds } from './deferred-adds.ts'
@@ -157,6 +158,7 @@ export class PinPipeline {
     { merged, existing, defaults }: Submission,
     { isPublished, checkReplaced, signal }: AddedPinOptions
   ): Promise<Pin> {
+    if (existing === undefined) refuseDenied(this.#components.withdrawals.records, { cid: merged.cid })
     const wanted = withDefaultMark(merged, existing && markInMetadata(existing.metadata))
     const marked = existing?.external === true ? { ...wanted, external: true } : withoutExternalEntry(wanted)
     const pin = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing, defaults)
@@ -312,6 +314,7 @@ export class PinPipeline {
     if (existing.type !== 'pin') throw invalidPin('this pin type cannot be updated')
     if (recordKey in existing.metadata) throw versionRefusal()
     const replaced = await log.pinset.get(requested.cid, abort)
+    if (replaced === undefined) refuseDenied(this.#components.withdrawals.records, { cid: requested.cid })
     // The encryption mark describes the content, so the copy does not take that of the old pin.
     const mark = markInMetadata(requested.metadata) ?? markInMetadata(replaced?.metadata ?? null)
     const now = clock.now()

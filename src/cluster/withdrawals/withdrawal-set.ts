@@ -8,7 +8,13 @@ import { Mutex } from '../../base/async/mutex.ts'
 import type { Logger } from '../../base/component.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../base/store/store.ts'
 import type { Described } from '../../model/pin/sharing.ts'
-import { isValidRecord, supersedes, targetsOf, type WithdrawalRecord } from '../../model/pin/withdrawal.ts'
+import {
+  denialPrefix,
+  isValidRecord,
+  supersedes,
+  targetsOf,
+  type WithdrawalRecord
+} from '../../model/pin/withdrawal.ts'
 
 const [prefix, formerPrefix] = ['/withdrawals/', '/unshared/']
 /** Peers compare their records bucket by bucket, so that one change does not send all records again. */
@@ -41,6 +47,8 @@ export class WithdrawalSet {
   readonly #buckets = new Map<number, Set<string>>()
   readonly #digests = new Uint8Array(bucketCount * digestLength)
   readonly #groupSizes = new Map<string, number>()
+  readonly #denials = new Map<string, WithdrawalRecord>()
+  #denied: readonly WithdrawalRecord[] | undefined
   readonly #unsaved = new Set<WithdrawalRecord>()
   readonly #listeners = new Set<(target: string) => void>()
   #formerKeys: string[] = []
@@ -87,6 +95,11 @@ export class WithdrawalSet {
 
   all (): Iterable<WithdrawalRecord> {
     return this.#records.values()
+  }
+
+  /** Returns the denials that are in force. It returns the same array until they change. */
+  denials (): readonly WithdrawalRecord[] {
+    return this.#denied ??= [...this.#denials.values()].filter(({ isWithdrawn }) => isWithdrawn)
   }
 
   /** Returns the number of records of the names of an upload token, whose pin names start with `namePrefix`. */
@@ -156,7 +169,10 @@ export class WithdrawalSet {
     for (const each of known === undefined ? [record] : [record, known]) {
       hashOf(`${valueOf(each)} ${target}`).forEach((byte, at) => digest[at] = (digest[at] ?? 0) ^ byte)
     }
-    if (known === undefined && target.includes('/')) {
+    if (target.startsWith(denialPrefix)) {
+      this.#denials.set(target, record)
+      this.#denied = undefined
+    } else if (known === undefined && target.includes('/')) {
       this.#groupSizes.set(groupOf(target), this.countOfOwner(target) + 1)
     }
     this.#version++

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, ComponentLogger } from '../../base/component.ts'
-import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { Block, IpfsConnector } from '../../model/blocks/connector.ts'
 import type { FitOf } from '../../model/pin/fit.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import type { RpcClient } from '../../network/rpc/rpc.ts'
@@ -39,6 +39,8 @@ export interface AdderComponents {
     | undefined
   /** Rejects early if a destination is known to be offline, so that the upload does not wait for it. @internal */
   readonly refuseOffline?: ((peer: PeerId, options: AbortOptions) => Promise<void>) | undefined
+  /** Throws if a block must not be uploaded. @internal */
+  readonly checkBlock?: ((block: Block) => void) | undefined
   /** The minimum replication factor of pins that set none. @default -1 */
   readonly replicationFactorMin?: number | undefined
   /**

@@ -1,5 +1,6 @@
 /** Holds the directories of an add operation in memory until all their entries are known. */
 import { DecodeError, InvalidValueError } from '../../base/errors.ts'
+import { DeniedError } from '../../model/blocks/denial.ts'
 import type { DirectoryWriter, Linked } from './directory.ts'
 import { putDirectory } from './directory.ts'
 
@@ -100,7 +101,9 @@ export async function* putFolder (folder: Folder, path: string, writer: Director
     }
     if (linked !== undefined) entries.set(name, linked)
   }
-  yield { path, ...await putDirectory(entries, writer, folder.attributes) }
+  const stored = await putDirectory(entries, writer, folder.attributes)
+    .catch((error: unknown) => DeniedError.rethrowAt(path, error))
+  yield { path, ...stored }
 }
 
 export function invalidPath (reason: string): Error {

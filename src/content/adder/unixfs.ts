@@ -3,6 +3,7 @@ import { interruptible } from '../../base/async/abortable.ts'
 import { Channel } from '../../base/async/bounded-queue.ts'
 import { abortWith } from '../../base/async/signals.ts'
 import { yieldEvery } from '../../base/async/turns.ts'
+import { DeniedError } from '../../model/blocks/denial.ts'
 import type { Added, AddEntries, Adder, AddOptions } from './adder.ts'
 import { CarImport } from './car-import.ts'
 import type { AdderComponents } from './components.ts'
@@ -32,9 +33,11 @@ class AddOperation {
   readonly #output = new Channel<Added>(outputLimit)
   readonly #abort = new AbortController()
   readonly #sink: BlockSink
+  readonly #checkBlock: AdderComponents['checkBlock']
 
   constructor (components: AdderComponents, options: AddOptions, pending: PendingParts) {
     this.#options = options
+    this.#checkBlock = options.onlyHash === true ? undefined : components.checkBlock
     this.#sink = this.#sinkFor(components, options, pending)
   }
 
@@ -66,10 +69,14 @@ class AddOperation {
   }
 
   async #work (entries: AddEntries): Promise<void> {
+    let path = ''
     try {
       const { format, wrapWithDirectory = false } = this.#options
       const pause = yieldEvery(blocksPerTurn)
-      const put: PutBlock = (block, size) => this.#sink.put(block, size)?.then(() => pause()) ?? pause()
+      const put: PutBlock = (block, size) => {
+        this.#checkBlock?.(block)
+        return this.#sink.put(block, size)?.then(() => pause()) ?? pause()
+      }
       const emit = (node: ImportedNode): Promise<void> | undefined => this.#emit(node)
       const content = format === 'car'
         ? new CarImport(wrapWithDirectory, put, emit)
@@ -77,6 +84,7 @@ class AddOperation {
       const { signal } = this.#abort
       for await (const group of interruptible(entries.groups?.() ?? singly(entries), signal)) {
         for (const entry of group) {
+          if (format !== 'car') path = entry.path
           const adding = content.add(
             entry.kind === 'file' && entry.whole === undefined
               ? { ...entry, content: interruptible(entry.content, signal) }
@@ -86,10 +94,11 @@ class AddOperation {
           if (adding !== undefined) await adding
         }
       }
+      path = ''
       await this.#sink.finish(await content.finish())
     } catch (error) {
       await this.#sink.abort(error)
-      throw error
+      DeniedError.rethrowAt(path, error)
     }
   }
 

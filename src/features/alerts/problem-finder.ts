@@ -65,6 +65,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   member_limit: (peer) => `${peer} keeps track of all machines again`,
   ipns: (peer) => `The IPNS addresses of ${peer} no longer need attention`,
   retention: (peer) => `${peer} is no longer kept from removing old versions`,
+  denylist: (peer) => `${peer} has read all of its denylists`,
   plaintext: (peer) => `${peer} no longer lists plaintext that was added to an encrypted name`,
   job: (peer) => `No job of ${peer} is overdue any longer`,
   job_silent: (peer) => `No job of ${peer} is overdue any longer`

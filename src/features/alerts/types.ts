@@ -38,6 +38,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `shared_node`: two servers use the same IPFS node.
  * - `retention`: this peer could not remove old versions for a day.
  * - `plaintext`: an encrypted name has plaintext versions from a server that was apart.
+ * - `denylist`: a denylist of this peer cannot be read, or has invalid lines.
  * - `member_limit`: this peer ignores some machines, because there are too many or their metrics are too large.
  * - `ipns`: this peer cannot publish an IPNS record, or a record that it keeps will expire.
  * - `job`: a job of this peer is overdue.
@@ -68,7 +69,8 @@ export const alertNames = [
   'ipns',
   'job',
   'job_silent',
-  'plaintext'
+  'plaintext',
+  'denylist'
 ] as const
 export type AlertName = typeof alertNames[number]
 

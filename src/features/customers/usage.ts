@@ -41,21 +41,21 @@ export const customerOf = (
   suspended: isSuspended || undefined
 })
 
-/** Returns everyone who has names, tokens or settings, sorted by owner. */
+/** Returns everyone who has names, tokens or settings, or is suspended, sorted by owner. */
 export function customersOf (
   usage: ReadonlyMap<string, Usage>,
   tokens: readonly TokenQuota[],
   settings: ReadonlyMap<string, AccountSettings>,
-  isSuspended: (owner: string) => boolean
+  suspended: ReadonlySet<string>
 ): readonly Customer[] {
   const quotas = Map.groupBy(tokens, ({ owner }) => owner)
-  return [...new Set([...usage.keys(), ...quotas.keys(), ...settings.keys()])].sort().map((owner) =>
+  return [...new Set([...usage.keys(), ...quotas.keys(), ...settings.keys(), ...suspended])].sort().map((owner) =>
     customerOf(
       owner,
       usage.get(owner) ?? noUsage,
       quotas.get(owner) ?? [],
       settings.get(owner) ?? {},
-      isSuspended(owner)
+      suspended.has(owner)
     )
   )
 }

@@ -101,7 +101,8 @@ export async function eraseHere (
   // Bring the pinset up to date first. This peer may store the blocks even if neither the pin nor its removal has
   // reached it yet.
   await log.confirm?.(abort)
-  if (!caller.equals(self)) await hasChangesOf(components, caller, abort)
+  // A pin that has not arrived yet may use some of the blocks.
+  if (!caller.equals(self) && !await hasChangesOf(components, caller, abort)) return given.map(() => 'pinned')
   await untilUnpinned(components, given.flat(), abort)
   await removals.flush()
   const plans = await Promise.all(given.map(async (each) => {

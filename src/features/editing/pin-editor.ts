@@ -13,6 +13,7 @@ import { UploadQuotas } from '../publishing/upload-quota.ts'
 import { repairHere } from './copy-repair.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
+import { OpenErasures } from './open-erasures.ts'
 import { orphanedPins } from './orphans.ts'
 import { importPin } from './pin-import.ts'
 import { setPins } from './pin-set.ts'
@@ -51,6 +52,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const names = upload && nameService({ ...peer, upload, makeRoom }, quotas, completeUnshare)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
+  const erasures = new OpenErasures(components, tasks)
 
   return {
     start: async () => {
@@ -72,6 +74,7 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
       )
       const sweeper = new MarkSweeper(peer)
       tasks.repeat('removing voided share marks', sweepInterval, async (abort) => await sweeper.run(abort))
+      await erasures.start()
       await journal.start()
     },
     stop: async () => {
@@ -98,7 +101,8 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     },
     names,
     recovery: recovery(components),
-    pinErase: (cids, abort) => erasePins(components, cids, abort),
+    pinErase: (cids, abort) => erasePins({ ...components, erasures }, cids, abort),
+    openErasures: (abort) => erasures.list(abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
     pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
     removedPins: (selection) => removedPins(components, selection),

@@ -6,6 +6,7 @@ import { FollowerModeError, InsufficientAllocationsError, PinRefusedError } from
 import type { EditorContext } from '../../cluster/components.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
+import { refuseDenied } from '../../cluster/withdrawals/denials.ts'
 import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
 import { streamTo } from '../../content/adder/sinks/sink.ts'
 import { refusePlaintextHead } from '../../content/versions/version-guard.ts'
@@ -32,7 +33,10 @@ export async function importPin (
   await freshness.require('publish', { ...abort, target: request.pin })
   const pin = prepared(components, request.pin)
   const existing = await consensus.log.pinset.get(pin.cid, abort)
-  if (existing === undefined) await refusePlaintextHead(consensus.log.pinset, pin, abort)
+  if (existing === undefined) {
+    refuseDenied(components.withdrawals.records, pin)
+    await refusePlaintextHead(consensus.log.pinset, pin, abort)
+  }
   if (pin.type === 'meta-pin') {
     for await (const _ of request.blocks) {
       throw new PinRefusedError('the blocks of sharded content belong to its shards')
@@ -49,6 +53,7 @@ export async function importPin (
   const addOther = async (other: Pin): Promise<boolean> => {
     const isFit = existing === undefined && other.type === 'pin' && placementOf(other) === placementOf(request.pin)
     if (!isFit || await consensus.log.pinset.has(other.cid, abort)) return false
+    refuseDenied(components.withdrawals.records, other)
     await refusePlaintextHead(consensus.log.pinset, other, abort)
     await add(prepared(components, other))
     return true

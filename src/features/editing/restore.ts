@@ -8,6 +8,7 @@ import { type Copy, HolderQueries } from '../../cluster/holders/holder-queries.t
 import { Holders } from '../../cluster/holders/holders.ts'
 import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
+import { refuseDenied } from '../../cluster/withdrawals/denials.ts'
 import { refusePlaintextHead } from '../../content/versions/version-guard.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import { distinct } from '../../model/blocks/block.ts'
@@ -138,6 +139,7 @@ class RestoreRequest {
     }
     if (!includeExpired && this.#hasExpired(root)) return { cid, outcome: 'expired' }
     check?.(root)
+    refuseDenied(this.#components.withdrawals.records, root)
     await refusePlaintextHead(pinset, root, { signal })
     const parts = await Promise.all((await partsOf(this.#components, root, { signal })).map(async (part) => {
       if (await pinset.has(part, { signal })) return []

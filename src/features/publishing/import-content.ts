@@ -7,6 +7,7 @@ import type { Linked, PutBlock } from '../../content/adder/directory.ts'
 import type { FolderEdit } from '../../content/adder/folder-edit.ts'
 import { reuseFile } from '../../content/adder/reused-file.ts'
 import { UnixFsImport } from '../../content/adder/unixfs-import.ts'
+import { DeniedError } from '../../model/blocks/denial.ts'
 import { defaultPinOptions } from '../../model/pin/pin.ts'
 
 export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
@@ -66,7 +67,10 @@ export async function importFolder (
     await folder.onEntry?.(entry)
     const encoded = encodeAttributes(entry, attributes)
     if (entry.kind === 'directory') await folder.addFolder(entry.path, encoded)
-    else await folder.addFile(entry.path, await importFile(entry, encoded))
+    else {
+      const file = await importFile(entry, encoded).catch((error: unknown) => DeniedError.rethrowAt(entry.path, error))
+      await folder.addFile(entry.path, file)
+    }
   }
   return await folder.finish(putFolder, cidOf)
 }

@@ -88,6 +88,7 @@ export class Publication {
     this.#request.signal.throwIfAborted()
     // An edit builds a sharded folder again as a whole, although it changes only a few shards.
     if (this.#baseFolders.size === 0 || !this.#baseFolders.has(nodeOf(block.cid))) {
+      this.#upload.checkBlock?.(block)
       this.#request.onBlock?.(block.bytes.length)
       this.#newBytes += block.bytes.length
     }

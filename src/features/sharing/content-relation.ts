@@ -20,6 +20,8 @@ const empty = new Set([
   'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 ].map((text) => blockKey(CID.parse(text))))
 
+export const isEmptyContent = (cid: CID): boolean => empty.has(blockKey(cid))
+
 /** Returns how `one` relates to `other`, or undefined if no common content was found. */
 export function relationOf (one: Entries, other: Entries): Relation | undefined {
   if (empty.has(one.root) || empty.has(other.root)) return undefined

@@ -2,29 +2,24 @@
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../base/async/signals.ts'
-import type { AbortOptions, Clock } from '../../base/component.ts'
+import type { AbortOptions } from '../../base/component.ts'
 import { timeSince } from '../../base/component.ts'
 import { CodedError, errorCodeOf } from '../../base/error-codes.ts'
 import type { Store } from '../../base/store/store.ts'
 import { walkDag } from '../../content/ipfs/dag/dag-walk.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
-import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { resolvePath } from '../../content/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
 import { isVersion } from '../../content/versions/record.ts'
-import type { MemberBlocks } from '../../model/blocks/block-sources.ts'
-import { blockKey, inlineBlock, mayHaveLinks } from '../../model/blocks/block.ts'
-import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import { blockKey, mayHaveLinks } from '../../model/blocks/block.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { BlockIndex } from './block-index.ts'
+import { clusterReader, type ClusterReaderComponents } from './cluster-reader.ts'
 import { type Entries, type Relation, relationOf } from './content-relation.ts'
 import type { Access, PublicContent } from './public-content.ts'
 
-export interface ExposureComponents {
-  readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
-  readonly clock: Clock
-  readonly content: Pick<PublicContent, 'access' | 'roots'>
-  readonly members: Pick<MemberBlocks, 'fetchNow'>
+export interface ExposureComponents extends ClusterReaderComponents {
+  readonly content: Pick<PublicContent, 'markedAccess' | 'roots'>
   readonly store: Store
 }
 
@@ -53,8 +48,7 @@ export interface HiddenPaths {
   readonly isComplete: boolean
 }
 
-/** The time limits for reading one block, for each search of many folders, and for searching for dotfiles, in ms. */
-const blockTimeout = 10_000
+/** The time limits for each search of many folders, and for searching for dotfiles, in ms. */
 const searchTimeout = 20_000
 const hiddenTimeout = 5000
 const maxHidden = 10
@@ -84,7 +78,10 @@ export class Exposure {
       throw invalid('this pin is not recursive, so the files inside it are not stored')
     }
     try {
-      return { path, content: await resolvePath(`/ipfs/${pin.cid}/${path}`, this.#readerOf(pin), options) }
+      return {
+        path,
+        content: await resolvePath(`/ipfs/${pin.cid}/${path}`, clusterReader(this.#components, pin), options)
+      }
     } catch (error) {
       if (errorCodeOf(error) === 'path_not_found') return { path }
       throw error
@@ -101,7 +98,9 @@ export class Exposure {
     try {
       await withTimeout(this.#components.clock, hiddenTimeout, options, async ({ signal }) => {
         const walk = { signal, enters: (path: string) => !isHidden(path) }
-        for await (const { path } of pathsBelow({ path: '', cid: content }, this.#readerOf(pin), walk)) {
+        for await (
+          const { path } of pathsBelow({ path: '', cid: content }, clusterReader(this.#components, pin), walk)
+        ) {
           if (isHidden(path) && paths.push(path.toWellFormed()) === maxHidden) break
         }
       })
@@ -117,7 +116,7 @@ export class Exposure {
     const { content } = this.#components
     for await (const roots of content.roots('shared', options)) {
       for (const root of roots) {
-        const access = await content.access(root, 'shared', options)
+        const access = await content.markedAccess(root, 'shared', options)
         if (access !== undefined) yield { ...access, root }
       }
     }
@@ -141,7 +140,7 @@ export class Exposure {
     }
     // Read the index only now, so that it includes every pin that the loop above skipped as already indexed.
     const pins = await Promise.all(
-      cids.map(async (cid) => (await content.access(cid, 'shared', options))?.pin ?? found.get(blockKey(cid)))
+      cids.map(async (cid) => (await content.markedAccess(cid, 'shared', options))?.pin ?? found.get(blockKey(cid)))
     )
     return { pins, unchecked }
   }
@@ -194,7 +193,7 @@ export class Exposure {
     startedAt: number,
     options: AbortOptions
   ): Promise<boolean> {
-    const read = this.#readerOf(pin)
+    const read = clusterReader(this.#components, pin)
     try {
       await walkDag(content, async (cid, abort) => {
         visit(blockKey(cid))
@@ -208,22 +207,5 @@ export class Exposure {
       options.signal?.throwIfAborted()
       return false
     }
-  }
-
-  /**
-   * Returns a function that reads blocks only from the cluster, because a request to the public network would reveal a
-   * private CID.
-   */
-  #readerOf ({ allocations: from }: Pin): BlockGet {
-    const { connector, members, clock } = this.#components
-    return async (cid, options) =>
-      await withTimeout(clock, blockTimeout, options, async ({ signal }, onBytes) => {
-        const bytes = inlineBlock(cid) ?? await connector.blockGetLocal(cid, { signal })
-          ?? await members.fetchNow(cid, { signal, onBytes, from })
-        if (bytes !== undefined) return bytes
-        throw new CodedError('no reachable machine has this folder. Try again later', {
-          errorCode: 'content_unavailable'
-        })
-      })
   }
 }

@@ -7,7 +7,7 @@ import type { IpfsConnector } from '../../model/blocks/connector.ts'
 import type { PublicContent, Serve } from './public-content.ts'
 
 export interface PublicBlocksComponents {
-  readonly content: Pick<PublicContent, 'access' | 'indexLinks' | 'relays'>
+  readonly content: Pick<PublicContent, 'access' | 'indexLinks' | 'isDenied' | 'relays'>
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
   readonly members: Pick<MemberBlocks, 'fetchNow'>
   readonly clock: Clock
@@ -28,11 +28,14 @@ export const publicBlocks = (
     const access = await content.access(cid, serve, options)
     if (access === undefined) return undefined
     const local = await connector.blockGetLocal(cid, options)
-    if (!content.relays(access.pin)) return local
-    const bytes = local ?? await withTimeout(clock, blockTimeout, options, async ({ signal }, onBytes) => {
-      return await members.fetchNow(cid, { signal, onBytes, from: access.pin.allocations })
-    })
-    if (bytes !== undefined) await content.indexLinks(access, { cid, bytes })
+    const isRelayed = content.relays(access.pin)
+    const bytes = local !== undefined || !isRelayed
+      ? local
+      : await withTimeout(clock, blockTimeout, options, async ({ signal }, onBytes) => {
+        return await members.fetchNow(cid, { signal, onBytes, from: access.pin.allocations })
+      })
+    if (bytes === undefined || await content.isDenied({ cid, bytes })) return undefined
+    if (isRelayed) await content.indexLinks(access, { cid, bytes })
     return bytes
   }
 })

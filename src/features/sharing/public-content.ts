@@ -10,16 +10,20 @@ import type { AbortOptions, Clock, Logger, Startable } from '../../base/componen
 import { errorText, timeSince } from '../../base/component.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { Store } from '../../base/store/store.ts'
+import { aliasesOf } from '../../content/ipfs/dag/plain-file.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import type { NameVersion } from '../../content/versions/names.ts'
 import { isVersion, versionBlocks, versionOf } from '../../content/versions/record.ts'
 import { recordKey, requestKey, versionPrefix } from '../../content/versions/syntax.ts'
 import { blockKey, mayHaveLinks, versionsOf } from '../../model/blocks/block.ts'
 import type { Block, IpfsConnector } from '../../model/blocks/connector.ts'
+import type { Denials, Denied } from '../../model/blocks/denial.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isAllocatedTo } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
 import type { PinsetReader } from '../../pinset/reader/pinset.ts'
 import { BlockIndex } from './block-index.ts'
+import { OpenBlocks } from './denylists/open-blocks.ts'
 import { SharedNames } from './shared-names.ts'
 
 /** The pins that a listener serves: the shared ones, or all. */
@@ -44,6 +48,8 @@ export interface PublicContentComponents {
   readonly log: Logger
   /** Returns true if a pin must not be served, although it keeps its mark. @default no pin is blocked */
   readonly isBlocked?: ((pin: Pin) => boolean) | undefined
+  /** The denied content, and a function that reads the blocks of a pin to look for it. @default nothing is denied */
+  readonly denying?: { readonly denials: Denials, readonly readerOf: (pin: Pin) => BlockGet } | undefined
 }
 
 /** Time between scans of the pinset, in ms. A scan indexes missed pins and removes outdated entries. */
@@ -77,6 +83,7 @@ export class PublicContent implements Startable {
   readonly #indexed: Serve
   readonly #index: BlockIndex
   readonly #names: SharedNames
+  readonly #openBlocks: OpenBlocks | undefined
   readonly #nameListeners = new Set<(content: CID) => void>()
   #onIndexedPin: PinListener | undefined
   readonly #log: Logger
@@ -92,6 +99,7 @@ export class PublicContent implements Startable {
     this.#components = components
     this.#tasks = new TaskGroup(components)
     this.#indexed = indexed
+    this.#openBlocks = components.denying && new OpenBlocks(components.denying.readerOf, this.#tasks)
     this.#index = new BlockIndex(components.store, components.connector)
     this.#names = new SharedNames(components.pinset, (version) => this.#onNameChanged(version))
     this.#log = limitedLog(components.log, components.clock.now)
@@ -108,21 +116,50 @@ export class PublicContent implements Startable {
 
   /**
    * Returns the permission to serve a CID, or undefined if it is not public. A CID is public if it is the root of a
-   * public pin, the content of a shared name, or a block of either that this peer holds.
+   * public pin, the content of a shared name, or a block of either that this peer holds. It must not be denied, or be
+   * reachable only through denied content.
    */
   async access (cid: CID, serve: Serve, options: AbortOptions = {}): Promise<Access | undefined> {
+    const denied = await this.#components.denying?.denials()
+    return await denied?.has(cid) === true ? undefined : await this.#access(cid, serve, denied, options)
+  }
+
+  /** Like `access`, but also counts denied content, which is public again once the denial is lifted. */
+  async markedAccess (cid: CID, serve: Serve, options: AbortOptions): Promise<Access | undefined> {
+    return await this.#access(cid, serve, undefined, options)
+  }
+
+  /** Returns true if a block is denied, or is a denied file with other attributes. */
+  async isDenied (block: Block): Promise<boolean> {
+    const denied = await this.#components.denying?.denials()
+    for (const cid of denied === undefined ? [] : aliasesOf(block)) if (await denied?.has(cid) === true) return true
+    return false
+  }
+
+  async #isOpen (pin: Pin, cid: CID, denied: Denied | undefined): Promise<boolean> {
+    return denied === undefined || await this.#openBlocks?.has(pin, cid, denied) === true
+  }
+
+  async #access (
+    cid: CID,
+    serve: Serve,
+    denied: Denied | undefined,
+    options: AbortOptions
+  ): Promise<Access | undefined> {
     let found: Access | undefined
     for (const version of versionsOf(cid)) {
       const pin = await this.#publicPin(version, serve, options)
       if (exposes(pin, cid, serve)) found = { pin, followsLinks: isRecursive(pin) }
       if (found?.followsLinks === true) return found
     }
-    const [named] = await this.#namesWith(cid, options)
-    if (named !== undefined) return { pin: named, followsLinks: true }
+    for (const pin of await this.#namesWith(cid, options)) {
+      if (await denied?.has(pin.cid) !== true) return { pin, followsLinks: true }
+    }
     for await (const entry of this.#index.entries(cid, options)) {
       const pin = await this.#publicPin(entry.pin, serve, options)
       // The CID may have been pinned again without its links since it was indexed.
       if (!exposes(pin, cid, serve) || (isDirect(pin) && blockKey(pin.cid) !== blockKey(cid))) continue
+      if (isRecursive(pin) && !await this.#isOpen(pin, cid, denied)) continue
       // With another codec, the same bytes can link to blocks that are not part of the pin.
       found = { pin, followsLinks: isRecursive(pin) && entry.codec === cid.code }
       if (found.followsLinks || !mayHaveLinks(cid)) break
@@ -171,8 +208,13 @@ export class PublicContent implements Startable {
     yield (await this.#names.all()).map(({ content }) => CID.parse(content))
   }
 
-  /** Returns true if `roots` yields the CID, and this peer holds or relays its content. */
+  /** Returns true if `roots` yields the CID, it is not denied, and this peer holds or relays its content. */
   async holds (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
+    if (await this.#components.denying?.denials() !== undefined) {
+      const bytes = mayHaveLinks(cid) ? await this.#components.connector.blockGetLocal(cid, options) : undefined
+      if (await this.isDenied({ cid, bytes: bytes ?? new Uint8Array() })) return false
+      if (await this.access(cid, serve, options) === undefined) return false
+    }
     for (const pin of await this.#namesWith(cid, options)) {
       if (this.relays(pin) || await this.#holds(pin, options)) return true
     }
@@ -194,7 +236,8 @@ export class PublicContent implements Startable {
   async holdsInside (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
     for await (const entry of this.#index.entries(cid, options)) {
       const pin = await this.#publicPin(entry.pin, serve, options)
-      if (exposes(pin, cid, serve) && isRecursive(pin) && await this.#holds(pin, options)) return true
+      if (!exposes(pin, cid, serve) || !isRecursive(pin) || !await this.#holds(pin, options)) continue
+      if (await this.#isOpen(pin, cid, await this.#components.denying?.denials())) return true
     }
     return false
   }

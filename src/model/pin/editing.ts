@@ -87,6 +87,19 @@ export const remainingReasons = [
   'error'
 ] as const
 
+/** @internal */
+export const erasureReasons = [...remainingReasons, 'readded'] as const
+
+/** An erasure that a machine has not completed, or after which it has kept blocks. @internal */
+export interface OpenErasure extends Omit<RemainingCopy, 'reason'> {
+  readonly cid: string
+  readonly reason: typeof erasureReasons[number]
+  /** Unix time in ms. */
+  readonly requestedAt: number
+  /** True while the request is repeated. */
+  readonly open: boolean
+}
+
 /** A peer on which erased content may remain. */
 export interface RemainingCopy {
   /** The peer ID. */

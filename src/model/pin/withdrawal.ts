@@ -10,6 +10,9 @@ export interface WithdrawalRecord {
   readonly isWithdrawn: boolean
 }
 
+/** The start of a target that denies content, instead of naming a pin. */
+export const denialPrefix = 'denied:'
+
 /** The maximum length of a target, in UTF-16 code units. */
 export const maxTargetLength = 1024
 

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { prefixRange } from '../../../src/base/store/store.ts'
 import { addFormerPins } from '../../../src/cluster/former-pin-records.ts'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { cidKey } from '../../../src/model/pin/keys.ts'
 import { pinWith } from '../../../src/model/pin/pin.ts'
 import { each } from '../../contract/ipfs-connector.ts'
@@ -19,6 +20,9 @@ const erase = async (script: Script, { peer }: Member, ...files: readonly SimFil
 
 const storedBlocks = ({ cluster }: Script, { blocks }: SimFile): number =>
   cluster.members.flatMap(({ ipfs }) => blocks.filter((key) => ipfs.blocks.isIntact(key))).length
+
+const openErasures = async (script: Script, { peer }: Member): Promise<readonly string[]> =>
+  (await script.run(collect((peer as ClusterPeer).openErasures?.({}) ?? each([])))).map(({ reason }) => reason)
 
 const orphans = async (script: Script, { peer }: Member, drop = false): Promise<readonly string[]> =>
   (await script.run(collect(peer.orphanedPins?.({ drop }) ?? each([])))).map(String)
@@ -54,9 +58,33 @@ it('names an offline peer, and erases its shards when it is back', async () => {
     expect(await erase(script, a, secret)).toEqual(['incomplete', 'offline'])
     await script.run(c.start())
     await script.wait(2 * minute)
-    expect([await erase(script, a, secret), storedBlocks(script, secret)]).toEqual([['erased'], 0])
+    expect([storedBlocks(script, secret), await openErasures(script, a)]).toEqual([0, []])
   })
 })
+
+it.each(['pinned again', 'removed again', 'part of a later removal', 'part of a pin'] as const)(
+  'a peer that was offline keeps erased content that is %s, and reports that',
+  async (event) => {
+    const secret = await createFile(1, 'recursive')
+    const later = event.endsWith('again') ? secret : await createFile(2, 'recursive')
+    await scripted({}, async (script, a, _, c) => {
+      for (const file of new Set([secret, later])) await script.add(a, file)
+      await script.wait(minute)
+      await script.run(c.stop())
+      await script.wait(2 * minute)
+      await script.run(a.peer.unpin(secret.root))
+      expect(await erase(script, a, secret)).toContain('offline')
+      await script.wait(minute)
+      await script.add(a, later)
+      if (event.includes('remov')) await script.run(a.peer.unpin(later.root))
+      await script.restart(a, () => {})
+      await script.run(c.start())
+      await script.wait(5 * minute)
+      expect([await openErasures(script, a), hasCopy(c, later), hasCopy(c, secret)])
+        .toEqual([[later === secret ? 'readded' : 'shared'], true, later === secret])
+    })
+  }
+)
 
 it.each(['recursive', 'sharded'] as const)('keeps and reports the blocks that another %s pin uses', async (kind) => {
   const [secret, other] = [await createFile(1, kind), await createFile(2, kind)]

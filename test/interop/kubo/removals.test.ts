@@ -60,7 +60,10 @@ describe.runIf(has('kubo'))(`removals${needs('kubo')}`, { timeout: 240_000 }, ()
 
     await client.unpin(cid)
     const { code, error } = await erase()
-    expect([code, error.match(/may remain on \w+|"ipfs gc"/g)]).toEqual([1, ['may remain on three', '"ipfs gc"']])
+    expect([code, error.match(/may remain on \w+|"ipfs gc --local"/g)]).toEqual([1, [
+      'may remain on three',
+      '"ipfs gc --local"'
+    ]])
     await third.client.repoGc({ local: true })
     expect(await erase()).toMatchObject({ code: 0, error: '' })
     expect([...(await client.repoGc({ force: true })).values()].flatMap(({ keys }) => keys)).toEqual([])

@@ -157,6 +157,13 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   nameBlock: request('GET /names/$NAME/block?links=0'),
   account: asUser('GET /account'),
   accountFiles: asUser('GET /account/files'),
+  accountErase: asUser('POST /account/erase'),
+  denials: request('GET /denials'),
+  deny: request('POST /denials', { cid: '$REMOVED' }),
+  denialLift: refused(404, 'DELETE /denials/$FILE'),
+  findContent: request('POST /pinset/containing', { cid: '$FILE' }),
+  filesOnlyIn: request('POST /pinset/difference', { pins: ['$FILE'], kept: [], content: '$FILE' }),
+  erasures: request('GET /pinset/erasures'),
   customers: request('GET /customers'),
   customersUsage: request('GET /customers/usage'),
   customer: onAccount('GET'),
@@ -273,6 +280,7 @@ export const scans: Readonly<Record<string, readonly string[]>> = {
     'releaseUnclaimed',
     'acceptLoss'
   ],
+  'It searches all folders, which have no index': ['findContent'],
   'It deletes only the blocks that no pin needs': ['repoGc', 'pinErase', 'binEmpty'],
   'It finds all shared pins, so that nothing is exposed unnoticed': [
     'linkCreate',

@@ -15,6 +15,7 @@ import { replicationRoutes } from '../../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../../src/api/routes/rewards.ts'
 import { settingsRoutes } from '../../../src/api/routes/settings.ts'
 import { sharingRoutes, unreachedRoutes } from '../../../src/api/routes/sharing.ts'
+import { takedownRoutes } from '../../../src/api/routes/takedown.ts'
 
 /**
  * The endpoints of every peer, plus the Raft, replication and rewards endpoints that only servers have. Their handlers are never
@@ -26,6 +27,7 @@ export const serverEndpoints = [
     ...accountRoutes(undefined as never, undefined),
     ...backupRoutes,
     ...customerRoutes(undefined as never),
+    ...takedownRoutes(undefined as never),
     ...editingRoutes,
     ...nameRoutes,
     ...memberListRoutes(undefined as never),

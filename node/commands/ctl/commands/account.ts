@@ -7,7 +7,7 @@ import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { asObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { nameNotFound } from '../../../../src/content/versions/names.ts'
-import { command, type CtlContext, DamageError, UsageError } from '../command.ts'
+import { command, type CtlContext, DamageError, toggle, UsageError } from '../command.ts'
 import { typedNameFinder } from '../lookup/requests.ts'
 
 /** The maximum number of names to list in the text. */
@@ -33,6 +33,7 @@ function accountText (account: Account, checked: number, notSafe: readonly Accou
       account.requiresEncryption === true ? ', which accepts only encrypted files (--encrypt-to)' : ''
     }`,
     `Stored   ${used(bytes, maxBytes)}, in ${plural(names, 'name')} with ${plural(versions, 'version')}`,
+    ...versions > names ? ['         Replaced versions count until they are removed, usually after an hour.'] : [],
     `Today    ${used(today.bytes, today.maxBytes)}, in ${formatCount(today.uploads)} of ${
       plural(today.maxUploads, 'upload')
     }, until midnight UTC`,
@@ -83,17 +84,22 @@ export async function printAccountStatus (context: CtlContext, names: readonly s
 export const account = command({
   description: `Shows the account of an upload token: whether its files are safe, the bytes used, and its limits.
 
-The oldest version of a name counts in full, and a later one by what it has added, but as at least 64 KiB. A removed file counts while a version has it. A replaced version stays until it is removed, which takes at least an hour by default. \`name rm NAME@VERSION\` frees its bytes at once.
+The oldest version of a name counts in full, and a later one by what it has added, but as at least 64 KiB. A removed file counts while a version has it. A replaced version stays until it is removed, which takes at least an hour by default. \`name rm NAME@VERSION\` removes it at once.
 
 The exit code is 4 unless all names are safe.`,
   examples: [['account', 'show the usage, and whether the files are safe'], ['--enc json account', 'print JSON']],
   notes: 'Set CLUSTER_CREDENTIALS to the token.',
+  flags: { eraseRemoved: toggle('ask the server to erase the files that you have removed or replaced so far') },
   run: async (context) => {
     const found = await findAccount(context)
     if (found === undefined) {
       throw new UsageError(
         'this needs an upload token in CLUSTER_CREDENTIALS, and a server with credentials that runs pinswarm 0.7.0 or later'
       )
+    }
+    if (context.flags.eraseRemoved) {
+      await accountClient(context.client).eraseRemoved(context)
+      return context.err('The server will erase your removed files within two days. Its backups may keep them.\n')
     }
     const notSafe = await printAccount(context, found)
     if (notSafe.length > 0) throw new DamageError('not all files are safe. Keep your own copies, and check again later')

@@ -17,8 +17,8 @@ import { limitsOf } from '../../../../src/features/publishing/account-limits.ts'
 import { note } from '../../../client/notes.ts'
 import type { Flag } from '../../cli/flags.ts'
 import { command, type CtlContext, toggle, UsageError } from '../command.ts'
-import { erase } from '../commands/pin/erase.ts'
 import { askToConfirm } from '../lists/lists.ts'
+import { eraseAll } from '../takedown/erase-pins.ts'
 
 const common = { usage: '<CUSTOMER>', minArguments: 1, needsAdmin: () => true } as const
 
@@ -204,6 +204,7 @@ Needs admin rights. Exits with 1 if a server has not confirmed, or if erased con
       throw new UsageError('not confirmed, so nothing was removed')
     }
     const [cids, result] = [new Set<string>(), { owner, tokens: 0, names: 0, unconfirmed: [] as readonly string[] }]
+    const since = new Date().toISOString()
     for await (const { name, versions = [], tokens = 0, unconfirmed } of calls.customerRemove({ owner })) {
       for (const cid of versions) cids.add(cid)
       result.tokens += tokens
@@ -219,8 +220,19 @@ Needs admin rights. Exits with 1 if a server has not confirmed, or if erased con
     if (flags.erase) {
       const removed = client.removedPins({ namePrefix: versionPrefix + prefixOfOwner(owner), signal })
       for await (const pin of removed) cids.add(asText(pin['cid'], 'cid'))
-      if (cids.size > 0) await erase(context, [...cids])
+      if (cids.size > 0 && !await eraseAll(context, [...cids])) {
+        throw new Error('the account is removed, but its files are not erased on every machine yet')
+      }
+      note(context, 'The files are erased. Content that someone else has stored too stays with them.')
+    } else if (result.names > 0) {
+      note(
+        context,
+        `To restore the names, run: ${context.sameMachine} pin restore --since ${since} --name-prefix ${
+          prefixOfOwner(owner)
+        }`
+      )
     }
+    note(context, `The account stays suspended until you run: ${context.sameMachine} customers resume ${owner}`)
     requireConfirmed(result.unconfirmed, 'may still serve the account')
   }
 })

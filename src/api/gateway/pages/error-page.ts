@@ -35,6 +35,7 @@ function explanation (status: number, message: string): readonly string[] {
     ]
   }
   const sentence = `${message.charAt(0).toUpperCase()}${message.slice(1)}.`
+  if (status === 410) return ['This content was taken down', sentence]
   if (status === 429 || status === 503) return ['The server is busy', sentence]
   return [status >= 500 ? 'This content is not available right now' : 'This request cannot be served', sentence]
 }

@@ -38,6 +38,7 @@ const maxTransfers = 3
 /** The refusals that a later attempt would get too. Their messages concern only the customer's own content. */
 const refusals = new Set<ErrorCode | undefined>([
   'account_suspended',
+  'content_denied',
   'forbidden',
   'hidden_file',
   'invalid_request',

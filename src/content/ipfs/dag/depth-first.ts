@@ -13,21 +13,24 @@ export interface Traversal<Step> {
   readonly children: (step: Step, bytes: Uint8Array) => Iterable<Step>
   /** Steps with the same key are taken only once. A step without a key is always taken. */
   readonly key: (step: Step) => string | undefined
+  /** Returns the step to take instead, or undefined to leave out a step and those below it. */
+  readonly admit?: ((step: Step) => Promise<Step | undefined>) | undefined
 }
 
 /** Yields the CID of `root`, and then the CIDs below it. The caller reads each block from the same source. */
 export async function* depthFirstCids<Step extends { readonly cid: CID }> (
   root: Step,
-  { children, key }: Traversal<Step>,
+  { children, key, admit }: Traversal<Step>,
   source: BlockSource
 ): AsyncGenerator<CID> {
   const seen = new Set<string | undefined>()
   const pending = new PendingSteps<Step>()
   const childrenOf = async (step: Step): Promise<Iterable<Step>> =>
     await source.map(step.cid, (bytes) => children(step, bytes))
-  for (let step: Step | undefined = root; step !== undefined; step = pending.take()) {
-    const name = key(step)
-    if (seen.has(name)) continue
+  for (let given: Step | undefined = root; given !== undefined; given = pending.take()) {
+    const name = key(given)
+    const step = seen.has(name) ? undefined : admit === undefined ? given : await admit(given)
+    if (step === undefined) continue
     if (name !== undefined) seen.add(name)
     yield step.cid
     if (step.cid.code !== raw.code) pending.prepend(await childrenOf(step))

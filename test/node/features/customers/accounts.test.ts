@@ -97,12 +97,20 @@ test('a suspension stops the names and links of one account until it is resumed'
   await vi.waitFor(async () => expect(await statusesOf(site)).toEqual([200]))
 })
 
+test('a request to erase gets the same answer whatever the account has', async () => {
+  const { customer, client, publish } = await setUp()
+  const before = await customer('account', '--erase-removed')
+  await publish()
+  await client.names.remove(name)
+  expect([before.code, await customer('account', '--erase-removed')]).toEqual([0, before])
+})
+
 test('removing an account ends its tokens, names and links, and can erase its content', async () => {
   const { admin, client, publish, manual, user } = await setUp()
   await publish()
   const { version } = await client.names.publish('users/ana/note', 'private')
   const { url = '' } = await client.links.create(version)
-  await (await user('ana2')).names.publish('users/ana2/a', 'other')
+  await (await user('ana2')).names.publish('users/ana2/a', Buffer.alloc(200_000))
   const loss = /1 token of this machine, 1 private link, and 2 names[^]* users\/ana\/photos/
   expect(await manual('rm', '--dry-run')).toMatchObject({ code: 0, stderr: expect.stringMatching(loss) })
   expect((await manual('rm')).code).not.toBe(0)

@@ -31,7 +31,10 @@ export async function startOperator () {
   const log = { ...silentLogger.forComponent('customers'), warn: vi.fn() }
   const downloads = new Downloads(store)
   const attach = () =>
-    attachCustomers({ ...context, clock, log }, { store, folder, downloads, names: undefined, outside: undefined })
+    attachCustomers(
+      { ...context, clock, log },
+      { store, folder, downloads, editor: peer, names: undefined, outside: undefined }
+    )
   const { routes = [], services: first = [] } = attach()
   let services = first
   await startAll(services)

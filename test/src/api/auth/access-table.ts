@@ -64,6 +64,7 @@ export const restTable: readonly Row[] = [
     GET /ipfs/:path, HEAD /ipfs/:path, GET /pinset/blocks/:cid, GET /pinset/removed, GET /members/list,
     GET /raft, GET /raft/barrier, GET /health/inventory, GET /health/files,
     GET /health/inventory/files, GET /health/replication, GET /health/replication/pins, GET /peers/:peer/drain,
+    GET /denials, GET /rewards/declined,
     GET /rewards, GET /rewards/summary, GET /rewards/peers/:peer, GET /rewards/epochs/:epoch,
     GET /rewards/epochs/:epoch/records, GET /rewards/epochs/:epoch/file, GET /rewards/peers/:peer/balance,
     GET /rewards/statements, GET /rewards/statement-preview, GET /rewards/statements/:statement,
@@ -82,6 +83,7 @@ export const restTable: readonly Row[] = [
   ),
   // The account of an upload token. The other callers get 400, because they have none.
   row([...open, 'open: local page', ...users, ...uploaders], 'GET /account, GET /account/files'),
+  row([...open, ...users, ...uploaders], 'POST /account/erase'),
   // Questions that precede an upload.
   row([...writers('pin'), 'open: local page', ...uploaders], 'GET /names/:name/check, GET /rewards/enabled'),
   // Adding and retrying.
@@ -160,10 +162,11 @@ export const restTable: readonly Row[] = [
     POST /peers/:peer/drain, DELETE /peers/:peer/drain, POST /rewards/peers/:peer/admit, POST /rewards/resume,
     POST /rewards/peers/:peer/reject, POST /rewards/peers/:peer/remove, POST /rewards/leave,
     POST /rewards/peers/:peer/vouch, POST /rewards/peers/:peer/audit, POST /rewards/statements,
-    POST /rewards/statements/:statement/paid, POST /rewards/withheld, DELETE /rewards/withheld, POST /rewards/grants
+    POST /rewards/statements/:statement/paid, POST /rewards/withheld, DELETE /rewards/withheld, POST /rewards/grants,
+    POST /rewards/declined/:cid, DELETE /rewards/declined/:cid, POST /pinset/containing, POST /pinset/difference
   `
   ),
-  row([...open, 'open: local page', ...users], 'GET /store/unclaimed'),
+  row([...open, 'open: local page', ...users], 'GET /store/unclaimed, GET /pinset/erasures'),
   // This route only reads, but local pages may send no POST request.
   row([...open, ...users, 'read', 'prefix'], 'POST /pinset/blocks'),
   // Only a password gives a JWT.
@@ -178,7 +181,7 @@ export const restTable: readonly Row[] = [
     POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page,
     POST /sharing/ipns, DELETE /sharing/ipns/:address, GET /customers, GET /customers/usage,
     GET /accounts/:owner, POST /accounts/:owner, DELETE /accounts/:owner, POST /accounts/:owner/suspension,
-    DELETE /accounts/:owner/suspension
+    DELETE /accounts/:owner/suspension, POST /denials, DELETE /denials/:cid
   `
   )
 ]

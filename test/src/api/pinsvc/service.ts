@@ -61,6 +61,7 @@ export async function startService (members: readonly MemberOptions[] = [{}], is
       ...accountRoutes(components, inventory),
       ...customerRoutes({
         ...components,
+        eraseRequests: { add: async () => {} },
         samples: new Samples(store),
         tokens: async () => [...records.values()],
         revokeToken: async (id) => records.delete(id),

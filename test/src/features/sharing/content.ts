@@ -9,11 +9,16 @@ import { Gateway, type GatewayComponents } from '../../../../src/api/gateway/gat
 import type { Compress } from '../../../../src/api/http/content-encoding.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
+import { WithdrawalSet } from '../../../../src/cluster/withdrawals/withdrawal-set.ts'
 import { defaultsOf } from '../../../../src/config/schema/schema.ts'
 import type { GatewayConfig } from '../../../../src/config/sections/gateway.ts'
 import { gatewaySchema } from '../../../../src/config/sections/gateway.ts'
 import { encodeRecord, versionBlocks } from '../../../../src/content/versions/record.ts'
 import { recordKey, versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import { clusterReader } from '../../../../src/features/sharing/cluster-reader.ts'
+import { combinedDenials } from '../../../../src/features/sharing/denylists/denials.ts'
+import type { Denylist } from '../../../../src/features/sharing/denylists/denylist.ts'
+import { readDenylist } from '../../../../src/features/sharing/denylists/read-denylist.ts'
 import { PublicContent, type PublicContentComponents } from '../../../../src/features/sharing/public-content.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
 import { pinToJson } from '../../../../src/model/pin/pin-json.ts'
@@ -56,6 +61,8 @@ export class TestContent {
   readonly pinset: PublicContentComponents['pinset']
   readonly content: PublicContent
   readonly gateway: Gateway
+  readonly records = new WithdrawalSet(undefined)
+  lists: readonly Denylist[] = []
   config: GatewayConfig
   reads = 0
   #versions = 0
@@ -70,15 +77,39 @@ export class TestContent {
         yield [...pins.values()].filter((pin) => meets(filter, pin)).map(pinToJson)
       }
     }
-    this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
+    const denials = combinedDenials(this.records, async () => this.lists)
+    const denying = { denials, readerOf: (pin: Pin) => clusterReader({ connector, members, clock }, pin) }
+    this.content = new PublicContent(
+      { self: testPeer(1), pinset, connector, store, clock, log, denying },
+      this.config.serve
+    )
     const isSyncing = (): boolean => this.isSyncing
     this.gateway = new Gateway(
-      { content: this.content, connector, members, upload, resolveName, resolveOwn, compress, isSyncing, clock, log },
+      {
+        content: this.content,
+        denials,
+        connector,
+        members,
+        upload,
+        resolveName,
+        resolveOwn,
+        compress,
+        isSyncing,
+        clock,
+        log
+      },
       () => this.config
     )
     void this.content.start()
     onTestFinished(async () => await this.content.stop())
+  }
+
+  /** Replaces the denylists of this peer. */
+  async deny (...lists: readonly string[]): Promise<void> {
+    this.lists = await Promise.all(
+      lists.map(async (text) => (await readDenylist([new TextEncoder().encode(text)])).list)
+    )
   }
 
   async block (content: string | Uint8Array, code: number = raw.code): Promise<CID> {

@@ -10,6 +10,9 @@ import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToErase, versionsKeeping } from '../../lookup/removed-pins.ts'
 import { withTag } from '../../lookup/resolve.ts'
+import { unlessUnsupported } from '../../overview.ts'
+import { isRepeated, openNote, trashNote } from '../../takedown/erase-pins.ts'
+import { listText, placeLines, search } from '../../takedown/search.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',
@@ -23,20 +26,26 @@ const keptText = (versions: readonly NameVersion[]): string =>
   }. Remove them with "pin rm" if you have not yet, and erase them too`
 
 const sharedNote =
-  'Everything is erased, except for the blocks that other files or versions also use. That is usual for a version of a name. If none of those has the unwanted content, nothing is left to do.\n'
+  'Everything is erased, except for the blocks that other files or versions also use. That is usual for a version of a name. To erase one file from all versions, run "pinswarm erase NAME/PATH".\n'
 
-const trashNote =
-  'Folders that merge may still have the files, also in .pinswarm/trash. To empty that, run "get --update --empty-trash" in each.\n'
+/** Says so if content remains because it is inside something that is still stored. Returns true in that case. */
+async function mentionFolders (context: CtlContext, cid: string): Promise<boolean> {
+  const { places = [] } = await unlessUnsupported(search(context, cid)) ?? {}
+  const inside = places.filter((place) => place.cid !== cid)
+  context.err(listText(`Nothing of ${cid} was erased, because it is stored inside:`, placeLines(inside)))
+  if (inside.length > 0) context.err(`To erase it there too, run: ${context.sameMachine} erase ${cid}\n`)
+  return inside.length > 0
+}
 
 /** Erases removed pins, and prints the result of each. Throws if any content may remain. */
-export async function erase (context: CtlContext, cids: readonly string[]): Promise<void> {
+async function erase (context: CtlContext, cids: readonly string[]): Promise<void> {
   const { client, err, signal } = context
   const keeping = await versionsKeeping(context, cids)
-  let incomplete = 0
+  const incomplete: string[] = []
   const reasons = new Set<string | undefined>()
   const format = (result: JsonObject): string => {
     const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
-    if (outcome !== 'erased' && outcome !== 'absent') incomplete++
+    if (outcome !== 'erased' && outcome !== 'absent') incomplete.push(cid)
     for (const copy of asList(result['remaining'], 'remaining')) {
       const [peer, name, reason, message] = ['peer', 'name', 'reason', 'message'].map((key) =>
         asText(asObject(copy, 'remaining')[key], key)
@@ -49,9 +58,14 @@ export async function erase (context: CtlContext, cids: readonly string[]): Prom
     return `${cid} | ${labels[outcome] ?? outcome}`
   }
   const results = supported(client.pinErase(cids, { signal }), 'erase files')
-  const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
-  const isOnlyShared = left === incomplete && reasons.size === 1 && reasons.has('shared')
-  if (isOnlyShared) err(sharedNote)
+  const left = await printResults(results, { total: 0, labels, format }, context) + incomplete.length
+  let isInside = false
+  for (const cid of incomplete.filter((each) => !keeping.has(each))) {
+    isInside = await mentionFolders(context, cid) || isInside
+  }
+  const isOnlyShared = left === incomplete.length && reasons.size === 1 && reasons.has('shared')
+  if (isOnlyShared && !isInside && incomplete.every((cid) => keeping.get(cid)?.length === 0)) err(sharedNote)
+  if (reasons.values().some((reason = '') => isRepeated(reason))) err(openNote(context))
   if (keeping.size > 0) err(trashNote)
   if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
 }
@@ -64,7 +78,8 @@ undone. Remove the files with "pin rm" first. Other removed files stay restorabl
 NAME@VERSION, which must match exactly one file.
 
 Each machine on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
-offline machines, kubo, Go peers, earlier releases and browser tabs, and to blocks that another file uses.
+offline machines, kubo, Go peers, earlier releases and browser tabs, and to blocks that another file uses. An offline machine
+erases when it is back. For a file inside a folder or a name, use \`erase\`.
 
 Local folders keep their files. A folder that merges also keeps replaced ones in its trash, which \`get --update --empty-trash\` empties.`,
   examples: [['pin erase QmT78z…', 'erase a removed file']],
