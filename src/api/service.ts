@@ -71,8 +71,8 @@ export interface Api {
 const crossOriginRefusal = 'cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'
 const privateNote = '. This API has no credentials, so add the exact origin of the page there'
 
-export function createService<C> (
-  {
+export function createService<C> (components: ServiceComponents<C>): Api {
+  const {
     routes,
     context,
     pages,
@@ -85,8 +85,7 @@ export function createService<C> (
     log,
     onSent,
     clock = systemClock
-  }: ServiceComponents<C>
-): Api {
+  } = components
   const cors = createCors(corsOptions)
   const auth = login?.(problem, { tokens, clock, audience })
   const extra: HeaderList = Object.entries(headers).flatMap(([name, values]) =>
