@@ -5,6 +5,7 @@
 import { createReadStream } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ApiError } from '../../../src/api/errors.ts'
 import { within } from '../../../src/base/async/signals.ts'
 import { type Clock, errorText, type Logger, monotonicTime, type Startable } from '../../../src/base/component.ts'
 import { plural } from '../../../src/base/encoding/counts.ts'
@@ -60,7 +61,9 @@ export class DenylistFolder implements Startable {
       await within(clock, patience, {}, async () => await checking).catch(() => {})
     }
     if (this.#lists === undefined) await this.#checking
-    if (this.#lists === undefined) throw new Error('a denylist cannot be read, so nothing is served to the public')
+    if (this.#lists === undefined) {
+      throw new ApiError(503, 'a denylist of this server cannot be read, so it serves nothing')
+    }
     return this.#lists
   }
 

@@ -19,7 +19,7 @@ const maxReasonLength = 200
 
 const unconfirmed = listOf(text).about('the servers that may have a gateway, and have not confirmed the change')
 const denial = {
-  hashes: listOf(text).about('the hash of the CID as in a denylist, and that of the file without its attributes'),
+  hashes: listOf(text).about('the hash of the CID as in a denylist, and those of the other CIDs of the file'),
   reason: text,
   deniedAt: time
 }
@@ -36,6 +36,8 @@ export const takedownApi = define({
     needs: 'admin',
     body: struct({
       cid,
+      aliases: optional(checked(listOf(cid), ({ length }) => length <= 8, 'must have at most 8 CIDs'))
+        .about('other CIDs of the same file, as `POST /pinset/containing` reports them'),
       reason: optional(checked(
         text,
         (line) => line.length <= maxReasonLength && !/[\p{Cc}\p{Cs}]/u.test(line),
@@ -56,9 +58,12 @@ export const takedownApi = define({
     failures: { 404: 'the content is not denied', ...notTrusted }
   }),
   findContent: route('POST', '/pinset/containing', ['admin'], {
-    body: struct({ cid }),
+    body: struct({
+      cid,
+      reencode: optional(boolean).about('also search for the CIDs that `add` and `publish` give the file')
+    }),
     lines: struct({
-      aliases: optional(listOf(cid)).about('in the first line: the CID, and that of the file without its attributes'),
+      aliases: optional(listOf(cid)).about('in the first line: the CID, and the other CIDs of the same file'),
       searched: optional(integer).about('the number of pins that have been searched'),
       pin: optional(struct({ cid, name: text, removed: boolean })).about('a pin with `paths` or `error`'),
       paths: optional(listOf(text)).about('up to 1,000 paths from the root of the pin'),

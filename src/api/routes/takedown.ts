@@ -4,13 +4,14 @@ import { toArray } from '../../base/async/to-array.ts'
 import { type AbortOptions, monotonicTime } from '../../base/component.ts'
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import type { ClusterPeer } from '../../cluster/peer.ts'
-import { denialOf, denialTarget } from '../../cluster/withdrawals/denials.ts'
+import { type Denial, denialOf, denialTarget } from '../../cluster/withdrawals/denials.ts'
 import { FileDifference } from '../../content/ipfs/dag/find-content.ts'
 import { versionOf } from '../../content/versions/record.ts'
 import { changeRecords } from '../../features/editing/admin-records.ts'
 import { clusterReader, type ClusterReaderComponents } from '../../features/sharing/cluster-reader.ts'
 import { isEmptyContent } from '../../features/sharing/content-relation.ts'
-import { searchPins, storedAliases } from '../../features/sharing/denylists/find-pins.ts'
+import { defaultCids, searchPins, storedAliases } from '../../features/sharing/denylists/find-pins.ts'
+import { distinct } from '../../model/blocks/block.ts'
 import { denialHashOf } from '../../model/blocks/denial.ts'
 import { takedownApi } from '../definitions/takedown.ts'
 import { ApiError, badRequest } from '../errors.ts'
@@ -24,19 +25,23 @@ export interface TakedownHost extends ClusterReaderComponents {
 
 /** The time between two reports of progress, in ms. */
 const progressInterval = 500
+/** The number of hashes that fit in the target of a record, together with the reason. */
+const maxHashes = 16
 
-/** Returns the targets of the denials that have one of these hashes. */
-const targetsWith = ({ peer }: TakedownHost, hashes: readonly string[]): readonly string[] =>
+/** Returns the denials that have one of these hashes. */
+const denialsWith = ({ peer }: TakedownHost, hashes: readonly string[]): readonly Denial[] =>
   peer.context.withdrawals.records.denials().map(denialOf)
-    .flatMap((denial) => denial.hashes.some((hash) => hashes.includes(hash)) ? denial.target : [])
+    .filter((denial) => denial.hashes.some((hash) => hashes.includes(hash)))
 
 async function* findContent (
   host: TakedownHost,
-  cid: CID,
+  body: Infer<typeof takedownApi.findContent.body>,
   abort: AbortOptions
 ): AsyncGenerator<Infer<typeof takedownApi.findContent.lines>> {
   const { removedPins, context: { consensus: { log }, freshness } } = host.peer
-  const aliases = await storedAliases(host, cid, abort)
+  const cid = CID.parse(body.cid)
+  const reencoded = body.reencode === true ? await defaultCids(host, cid, abort) : []
+  const aliases = distinct([...await storedAliases(host, cid, abort), ...reencoded])
   yield { aliases: aliases.map(String) }
   await freshness.require('remove', abort)
   await log.settled()
@@ -75,14 +80,15 @@ export const takedownRoutes = (host: TakedownHost): readonly RestRoute[] => [
   handle(takedownApi.denials, () => host.peer.context.withdrawals.records.denials().map(denialOf)),
   handle(takedownApi.deny, async ({ request: { signal }, clock }, { body }) => {
     const cid = CID.parse(body.cid)
-    const aliases = await storedAliases(host, cid, { signal })
+    const aliases = [
+      ...await storedAliases(host, cid, { signal }),
+      ...body.aliases?.map((each) => CID.parse(each)) ?? []
+    ]
     if (aliases.some(isEmptyContent)) throw badRequest('this is the empty file or folder, which many others contain')
-    const hashes = aliases.map(denialHashOf)
-    const earlier = targetsWith(host, hashes).map((target) => denialOf({ target, number: 0, isWithdrawn: true }))
-    // Once the content is erased, only the earlier denial has the hash of the file without its attributes.
-    const same = earlier.find((denial) => denial.hashes[0] === hashes[0])
+    // Once the content is erased, only an earlier denial has the other hashes of the file.
+    const [same] = denialsWith(host, [denialHashOf(cid)])
     const denial = {
-      hashes: same !== undefined && hashes.length === 1 ? same.hashes : hashes,
+      hashes: [...new Set([...same?.hashes ?? [], ...aliases.map(denialHashOf)])].slice(0, maxHashes),
       reason: body.reason ?? same?.reason ?? ''
     }
     const target = denialTarget(denial.hashes, denial.reason)
@@ -91,14 +97,14 @@ export const takedownRoutes = (host: TakedownHost): readonly RestRoute[] => [
     return { ...denial, deniedAt: Math.floor(clock.now()), unconfirmed }
   }),
   handle(takedownApi.denialLift, async ({ request: { signal } }, { cid }) => {
-    const lift = targetsWith(host, [cid.toString(), ...(await storedAliases(host, cid, { signal })).map(denialHashOf)])
+    const lift = denialsWith(host, [cid.toString(), ...(await storedAliases(host, cid, { signal })).map(denialHashOf)])
+      .map(({ target }) => target)
     if (lift.length === 0) throw new ApiError(404, 'this content is not denied. To list the denials, use "deny --list"')
     return { unconfirmed: await changeRecords(host.peer.context, { lift }, { signal }) }
   }),
   handle(
     takedownApi.findContent,
-    (context, { body }) =>
-      slowListing(context, takedownApi.findContent.lines, findContent(host, CID.parse(body.cid), context.request))
+    (context, { body }) => slowListing(context, takedownApi.findContent.lines, findContent(host, body, context.request))
   ),
   handle(
     takedownApi.filesOnlyIn,

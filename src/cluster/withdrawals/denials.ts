@@ -13,7 +13,7 @@ type Records = Pick<WithdrawalSet, 'denials'>
 
 export interface Denial {
   readonly target: string
-  /** The hash of the CID, and that of the same file without its attributes if it has some. */
+  /** The hash of the CID, and those of the other CIDs of the same file. */
   readonly hashes: readonly string[]
   readonly reason: string
   /** The Unix time in ms, by the clock of the server that made the denial. */
@@ -25,7 +25,7 @@ export const denialTarget = (hashes: readonly string[], reason: string): string 
 
 export function denialOf ({ target, number }: WithdrawalRecord): Denial {
   const [, hashes = '', reason = ''] = /^(\S*) ?(.*)$/s.exec(target.slice(denialPrefix.length)) ?? []
-  return { target, hashes: hashes.split(',', 2), reason, deniedAt: number }
+  return { target, hashes: hashes.split(','), reason, deniedAt: number }
 }
 
 const indexes = new WeakMap<readonly WithdrawalRecord[], ReadonlyMap<string, Denial>>()
@@ -40,11 +40,11 @@ export function denialsIn (records: Records): ReadonlyMap<string, Denial> {
 }
 
 /** Throws DeniedError if a CID is denied. With its block, the same file with other attributes is recognized too. */
-export function refuseDenied (records: Records, content: Block | { readonly cid: CID }): void {
+export function refuseDenied (records: Records, content: Block | { readonly cid: CID }, path?: string): void {
   const denials = denialsIn(records)
   if (denials.size === 0) return
   for (const cid of 'bytes' in content ? aliasesOf(content) : [content.cid]) {
     const denial = denials.get(denialHashOf(cid))
-    if (denial !== undefined) throw new DeniedError(content.cid, denial.reason)
+    if (denial !== undefined) throw new DeniedError(content.cid, denial.reason, path)
   }
 }

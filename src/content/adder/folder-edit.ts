@@ -40,9 +40,14 @@ export class FolderEdit {
   readonly #unopened = new Map<Linked, string>()
   /** The number of entries in the folders of the base that this edit has opened. */
   #listed = 0
+  readonly #checkOpened: ((cid: CID, path: string) => void) | undefined
 
-  /** Starts an edit of `base`, or of an empty folder if `base` is omitted. */
-  constructor (base?: StoredEntry) {
+  /**
+   * Starts an edit of `base`, or of an empty folder if `base` is omitted. `checkOpened` can throw to keep the edit out of
+   * a stored folder.
+   */
+  constructor (base?: StoredEntry, checkOpened?: (cid: CID, path: string) => void) {
+    this.#checkOpened = checkOpened
     this.#top = new Map<string, Linked | Folder>([['', base ?? new Map()]])
     this.#base = base
     if (base !== undefined) this.#unopened.set(base, '')
@@ -194,6 +199,7 @@ export class FolderEdit {
     let folder = this.#top
     for (const [depth, name] of ['', ...segments].entries()) {
       const found: Linked | Folder = folder.get(name) ?? new Map()
+      if (!(found instanceof Map)) this.#checkOpened?.(found.cid, segments.slice(0, depth).join('/'))
       const opened = found instanceof Map ? found : await this.#read(found)
       if (opened === undefined) {
         throw editRefused(`${depth === 0 ? 'the content' : quoted(segments.slice(0, depth))} is not a folder`)

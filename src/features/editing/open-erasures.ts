@@ -109,7 +109,8 @@ export class OpenErasures {
     for (const peer of this.#peers.keys()) {
       const known = await this.#read(peer)
       const usesKubo = known.some(({ reason }) => reason === 'kubo') && this.#isOnline(peer)
-      if (usesKubo) await this.#repeat(peer, abort)
+      // After a failure, the erasures stay listed as open.
+      if (usesKubo) await this.#repeat(peer, abort).catch(() => abort.signal?.throwIfAborted())
       for (const { name, reason, requestedAt, target } of usesKubo ? await this.#read(peer) : known) {
         const message = reason === 'readded' ? readded : messages[reason]
         yield { cid: target[0]?.cid ?? '', peer, name, reason, message, requestedAt, open: isOpen(reason) }

@@ -6,6 +6,7 @@ import type { LruMap } from '../../base/collections/bounded-map.ts'
 import { FewerCopiesError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext, PeerAdderComponents } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
+import { refuseDenied } from '../../cluster/withdrawals/denials.ts'
 import type { AddedPinOptions, AddEntry } from '../../content/adder/adder.ts'
 import type { AdderComponents } from '../../content/adder/components.ts'
 import type { Linked, PutBlock } from '../../content/adder/directory.ts'
@@ -216,7 +217,11 @@ export class Publication {
       if (cid.code === dagPb.code) this.#baseFolders.add(nodeOf(cid))
       return await read(cid, options)
     }
-    const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal: this.#request.signal })
+    // A change inside a denied folder would give it another CID, under which its files would be served again.
+    const folder = new FolderEdit(
+      { cid: CID.parse(content), size, blockGet, signal: this.#request.signal },
+      (cid, path) => refuseDenied(this.#components.withdrawals.records, { cid }, path)
+    )
     for (const path of [...remove, ...move.flatMap(({ from, to }) => [from, to])]) {
       this.#request.encryption.requireHidden(path)
     }

@@ -38,9 +38,14 @@ export class DeniedError extends CodedError {
 
   constructor (cid: CID, reason: string, path = '') {
     const subject = path === '' ? cid.toString() : JSON.stringify(path.toWellFormed())
-    super(`the operator has denied ${subject}${reason && ` (${reason})`}, so it cannot be stored. Leave it out`, {
-      errorCode: 'content_denied'
-    })
+    super(
+      `the operator has denied ${subject}${reason && ` (${reason})`}, so it cannot be stored${
+        path && '. Leave it out'
+      }`,
+      {
+        errorCode: 'content_denied'
+      }
+    )
     this.#cid = cid
     this.#reason = reason
     this.#path = path

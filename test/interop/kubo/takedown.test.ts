@@ -87,7 +87,7 @@ it.runIf(has('kubo'))(
       '--yes'
     )
     expect(erasure.code).toBe(1)
-    expect(erasure.stderr).toMatch(/go too:\n.*\/old.txt\nThese private links end/)
+    expect(erasure.stderr).toMatch(/erased too:\n.*\/old.txt\nThese private links will end/)
     expect(erasure.stderr.match(/(?<=remain on )\w+/g)?.toSorted()).toEqual(['north', 'south'])
     expect(await Promise.all(traces.map(home.stores))).toEqual([false, false])
 
@@ -107,7 +107,7 @@ it.runIf(has('kubo'))(
     for (const attempt of [
       publish,
       async () => await publish('--preserve-mtime'),
-      async () => await north.run('add', '-r', '--cid-version=1', photos)
+      async () => await north.run('add', '-r', photos)
     ]) {
       expect((await attempt()).stderr).toMatch(refusal)
     }

@@ -42,6 +42,7 @@ A declined file is no longer audited or paid, and the other files earn as before
     if (others.length > 0 || (flags.undo && text === undefined)) throw new UsageError('give one CID or name')
     const { cids = [], problem } = text === undefined ? {} : await pinsOf(context, text)
     for (const cid of cids) await (flags.undo ? calls.rewardsAccept({ cid }) : calls.rewardsDecline({ cid }))
+    if (flags.undo && cids.length > 0) context.err(`This machine accepts ${printable(text ?? '')} again.\n`)
     const declined = await calls.rewardsDeclined()
     await out.value(
       declined.map((file) => ({ ...file })),

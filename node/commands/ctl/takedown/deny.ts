@@ -36,10 +36,11 @@ function failOn (unconfirmed: readonly string[], others: readonly string[] = [])
 }
 
 async function denyAndSearch (context: CtlContext, cid: string, reason: string | undefined): Promise<void> {
-  const denial = await callsOf(context).deny({ body: { cid, reason } })
+  let denial = await callsOf(context).deny({ body: { cid, reason } })
   note(context, `Denied ${cid}. Gateways answer 410, and uploads that contain it are refused.`)
-  const found = await search(context, cid)
-  const { places, unsearched } = found
+  const found = await search(context, cid, true)
+  const { aliases, places, unsearched } = found
+  if (aliases.length > denial.hashes.length) denial = await callsOf(context).deny({ body: { cid, aliases } })
   const links = (await linksTo(context, places)).filter((link) => places.some((place) => opens(link, place)))
   const customers = customersOf(places)
   await context.out.value(
@@ -62,7 +63,7 @@ async function denyAndSearch (context: CtlContext, cid: string, reason: string |
       : unsearched.length > 0
       ? 'No other pin has it.'
       : 'No pin has it.',
-    'Backups keep the content. The same bytes get another CID if they are chunked differently or encrypted.'
+    'Backups keep the content. A file gets another CID if it is chunked differently or encrypted, and a folder if anything in it differs.'
   )
   failOn(denial.unconfirmed, unsearchedProblems(found))
 }

@@ -6,7 +6,7 @@ import type { CtlContext } from '../command.ts'
 import { supported } from '../editing.ts'
 
 export const trashNote =
-  'Folders that merge may still have the files, also in .pinswarm/trash. To empty that, run "get --update --empty-trash" in each.\n'
+  'Local folders may still have the files, also in .pinswarm/trash. To empty that, pass --empty-trash to "sync" or "get --update".\n'
 
 export const openNote = ({ sameMachine }: CtlContext): string =>
   `This server repeats the request until those machines have erased the content. To check, run: ${sameMachine} erase --list\n`

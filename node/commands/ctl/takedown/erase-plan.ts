@@ -104,13 +104,13 @@ export async function planText (context: CtlContext, plan: ErasePlan, content: s
   let lostCount = 0
   for await (const file of lostFiles(context, plan, content)) if (++lostCount <= 100) lost.push(file)
   return listText(
-    'A new version is published without:',
+    'A new version will be published without:',
     names.flatMap(({ state, remove }) => remove.map((path) => `${state.name}/${path}`))
   )
-    + listText('These versions and pins are removed and erased:', [...versions, ...pins].map(labelOf))
-    + listText('These were removed earlier, and can no longer be restored:', removed.map(labelOf))
-    + listText('These other files are only in those versions and pins, and go too:', lost, lostCount)
-    + listText('These private links end:', (await linksTo(context, [...versions, ...pins])).map(linkLine))
-    + listText('These names change:', names.flatMap(endOf))
+    + listText('These versions and pins will be removed and erased:', [...versions, ...pins].map(labelOf))
+    + listText('These were removed earlier, and will be erased:', removed.map(labelOf))
+    + listText('These other files exist only there, and will be erased too:', lost, lostCount)
+    + listText('These private links will end:', (await linksTo(context, [...versions, ...pins])).map(linkLine))
+    + listText('These names will change:', names.flatMap(endOf))
     + listText('Customers:', customersOf([...versions, ...removed]))
 }

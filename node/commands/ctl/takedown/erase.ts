@@ -27,7 +27,7 @@ async function list (context: CtlContext): Promise<void> {
     all,
     ({ peer, name, open, message }) => `${open ? 'Open' : 'Ended'} on ${machineName(peer, name)}: ${message}.`
   )
-  if (all.length === 0) note(context, 'All erasures that this server has requested are complete.')
+  if (all.length === 0) note(context, 'No erasure is waiting for a machine.')
   await context.out.value(
     all.map(takedownApi.erasures.lines.encode),
     () =>
@@ -55,7 +55,15 @@ async function replaceVersions (context: CtlContext, plan: ErasePlan, timeout: n
       : await sendVersion(context, name, () => ({ kind: 'edit', entries: [], remove }), options)
     if (doomed.some(({ cid }) => cid === version.cid)) continue
     note(context, `Waiting until ${printable(withTag(version))} is safe.`)
-    await waitUntilSafe(context, version.cid, { limit: undefined, timeout })
+    await waitUntilSafe(context, version.cid, { limit: undefined, timeout }).catch((cause: unknown) => {
+      signal.throwIfAborted()
+      throw new Error(
+        `nothing was erased, because ${
+          printable(withTag(version))
+        } is not safe yet. Run this command again once "${context.program} status" shows enough machines`,
+        { cause }
+      )
+    })
   }
   for (const { state: { name }, doomed } of plan.names) {
     for (const { cid } of doomed) await nameCalls(client).remove(name, { version: cid, signal })
@@ -70,7 +78,7 @@ export const erase = command({
   description:
     `Deletes a file or folder from every name, from their histories, and from every machine. This cannot be undone.
 
-The command searches all stored folders, lists what will go, and asks. It publishes a version without the file in each name, and waits until that is safe. It then removes and erases each version and rescued pin that has the file's CID. It rewrites none, so files that only those have go too.
+The command searches all stored folders, lists what will go, and asks. It publishes a version without the file in each name, and waits until that is safe. It then removes and erases each version and rescued pin that has the file's CID. It rewrites none, so files that exist only in those versions are also erased.
 
 A machine that is offline erases when it is back, and one with kubo in its next \`ipfs gc --local\`. Backups and local folders keep their copies. To keep the file from being uploaded again, run \`deny\` first.
 
@@ -94,7 +102,7 @@ Needs admin rights. Exits with 1 while the content may remain on a machine.`,
       throw new UsageError('give either one CID, URL or NAME/PATH, or --list')
     }
     const cid = await resolveContent(context, text)
-    const found = await search(context, cid)
+    const found = await search(context, cid, true)
     const plan = await planOf(context, found)
     err(
       await planText(context, plan, cid)

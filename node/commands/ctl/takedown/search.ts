@@ -25,7 +25,7 @@ export interface Place extends FoundPin {
 }
 
 export interface Found {
-  /** The CID, and that of the same file without its attributes. */
+  /** The CID, and the other CIDs of the same file. */
   readonly aliases: readonly string[]
   readonly places: readonly Place[]
   readonly unsearched: ReadonlyArray<FoundPin & { readonly error: string }>
@@ -34,9 +34,10 @@ export interface Found {
 /** The maximum number of lines in one list of the text output. */
 const maxShown = 50
 
-export async function search (context: CtlContext, cid: string): Promise<Found> {
+/** With `reencode`, it also finds the same file under the CIDs that `add` and `publish` give it. */
+export async function search (context: CtlContext, cid: string, reencode = false): Promise<Found> {
   const found = { aliases: [cid], places: [] as Place[], unsearched: [] as Array<Found['unsearched'][number]> }
-  const lines = clientOf(takedownApi, context.client, context).findContent({ body: { cid } })
+  const lines = clientOf(takedownApi, context.client, context).findContent({ body: { cid, reencode } })
   await withProgress(context, async (progress) => {
     for await (const { aliases, searched, pin, paths, error } of lines) {
       if (aliases !== undefined) found.aliases = [...aliases]

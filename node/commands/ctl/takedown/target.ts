@@ -78,5 +78,5 @@ export async function resolveContent (context: CtlContext, text: string): Promis
     const cid = await cidAt(context, path)
     if (cid !== undefined) return cid
   }
-  throw new UsageError(`${JSON.stringify(text)} was not found`)
+  throw new UsageError(`${JSON.stringify(text)} was not found in any stored version`)
 }

@@ -3,11 +3,13 @@ import type { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../../base/async/concurrently.ts'
 import { type AbortOptions, errorText } from '../../../base/component.ts'
 import { errorCodeOf } from '../../../base/error-codes.ts'
+import { UnixFsImport } from '../../../content/adder/unixfs-import.ts'
+import { readContent } from '../../../content/ipfs/dag/content-reader.ts'
 import { ContentSearch } from '../../../content/ipfs/dag/find-content.ts'
 import { aliasesOf } from '../../../content/ipfs/dag/plain-file.ts'
 import { blockKey, mayHaveLinks } from '../../../model/blocks/block.ts'
 import type { PinEditing } from '../../../model/pin/editing.ts'
-import type { Pin } from '../../../model/pin/pin.ts'
+import { defaultPinOptions, type Pin } from '../../../model/pin/pin.ts'
 import type { PinsetReader } from '../../../pinset/reader/pinset.ts'
 import { clusterReader, type ClusterReaderComponents } from '../cluster-reader.ts'
 
@@ -33,6 +35,26 @@ export async function storedAliases (
   const read = clusterReader(components, { allocations: [] })
   const bytes = mayHaveLinks(cid) ? await read(cid, { signal }).catch(() => signal?.throwIfAborted()) : undefined
   return bytes ? aliasesOf({ cid, bytes }) : [cid]
+}
+
+/**
+ * Returns the CIDs that a stored file gets from `add` and from `publish`, whose defaults differ. It reads the file for
+ * each. Returns none for a folder, or if no reachable machine has the root block.
+ */
+export async function defaultCids (
+  components: ClusterReaderComponents,
+  cid: CID,
+  { signal }: AbortOptions
+): Promise<readonly CID[]> {
+  const file = await readContent(cid.toString(), clusterReader(components, { allocations: [] }), { signal })
+    .catch(() => signal?.throwIfAborted())
+  const cids: CID[] = []
+  for (const cidVersion of [0, 1] as const) {
+    if (file?.kind !== 'file') break
+    const hashing = new UnixFsImport({ pin: defaultPinOptions, cidVersion }, () => undefined, () => undefined)
+    cids.push((await hashing.file({ kind: 'file', path: '', content: file.content() })).cid)
+  }
+  return cids
 }
 
 /** Yields the result for each pin, and then for each removed pin. */

@@ -46,7 +46,7 @@ test('a denylist applies without a restart, and an unreadable one never exposes 
   await rm(join(lists, 'b.deny'))
   await becomes(410)
   await writeFile(join(lists, 'c.deny'), 'version: 2\n---\n')
-  await becomes(500)
+  await becomes(503)
   await rm(lists, { recursive: true })
   await becomes(200)
 })
@@ -82,6 +82,19 @@ test('deny finds the file behind each kind of URL, and only an admin lifts it', 
   expect(await statusOf(`${url}/name/site:blog.test/moved.html`)).toBe(200)
 })
 
+test('an edit cannot make the files of a denied folder public again', async () => {
+  const { url, run, succeed, write } = await setUp()
+  await write('album/bad', { a: 'one' })
+  await succeed('publish', await write('album', { good: 'two' }), '--name=album', '--share')
+  await succeed('deny', 'album/bad')
+  for (const paths of [['good', 'bad/good'], ['bad/a', 'a']]) {
+    expect((await run('name', 'mv', 'album', ...paths, '--share')).stderr).toContain('has denied "bad"')
+  }
+  await succeed('name', 'mv', 'album', 'bad', 'moved', '--share')
+  expect([await statusOf(`${url}/name/album/moved/a`), await statusOf(`${url}/name/album/good`)]).toEqual([410, 200])
+  await succeed('name', 'rm', 'album', '--path=moved', '--share', '--allow-shrink')
+})
+
 test('erase removes a secret from old versions, rescued pins and the bin, and from nothing else', async () => {
   const { admin, run, succeed, write } = await setUp()
   const documents = await write('documents', { keep: 'first' })
@@ -91,12 +104,11 @@ test('erase removes a secret from old versions, rescued pins and the bin, and fr
   await rm(join(documents, 'secret'))
   await publish()
   const other = await write('other', { secret: 'password', more: 'more' })
-  const addAs = async (...args: string[]) =>
-    (await succeed('add', '-Q', '-r', '--cid-version=1', other, ...args)).trim()
+  const addAs = async (...args: string[]) => (await succeed('add', '-Q', '-r', other, ...args)).trim()
   const folder = await addAs('--name=other')
 
   const plan = await run('erase', 'documents/secret')
-  expect(plan.stderr).toMatch(/go too:\n {2}documents@\w+\/keep\n[^]*stays in other@[^]*confirmation required/)
+  expect(plan.stderr).toMatch(/erased too:\n {2}documents@\w+\/keep\n[^]*stays in other@[^]*confirmation required/)
   expect(await run('erase', '--yes', 'documents/secret')).toMatchObject({ code: 1 })
   expect((await admin.names.get('documents'))?.versions).toHaveLength(2)
   expect(await succeed('cat', 'documents/keep', 'other/secret')).toBe('thirdpassword')
