@@ -33,7 +33,6 @@ const synonyms = new Map(
     find: 'ls',
     search: 'ls',
     del: 'rm',
-    erase: 'rm',
     remove: 'rm',
     delete: 'rm',
     unpin: 'rm',

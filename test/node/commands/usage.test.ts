@@ -54,7 +54,7 @@ describe('errors', () => {
     ['rotate', 1, "unknown command 'rotate'"],
     ['login', 1, "unknown command 'login'"],
     ['pause', 1, "unknown command 'pause'"],
-    ['erase', 1, "unknown command 'erase'. Did you mean 'rm'?"],
+    ['delete', 1, "unknown command 'delete'. Did you mean 'rm'?"],
     ['alert', 1, "unknown command 'alert'. Did you mean 'health alerts'?"],
     ['pin list', 3, "unknown command 'pin list'. Did you mean 'pin ls'?"],
     ['token craete', 1, "unknown command 'token craete'. Did you mean 'token create'?"],
