@@ -97,7 +97,14 @@ it.each(released.slice(5))(
     await other.start()
     await other.connected()
     const pin = { name: 'earlier', metadata: { owner: 'ada' } }
-    await collect(other.add([{ kind: 'file', path: 'note.txt', content: new Blob([stored.text]) }], { pin }))
+    const [added] = await collect(
+      other.add([{ kind: 'file', path: 'note.txt', content: new Blob([stored.text]) }], { pin })
+    )
+    // The two adds would be concurrent if the server did not have the first one yet.
+    await expect.poll(async () =>
+      [...(await other.client.status(String(added?.cid))).peerMap.values()].map(({ status }) => status)
+    )
+      .toEqual(['pinned', 'pinned'])
 
     await startPeer(databases, join)
     // An add that was part of the tab's history would replace the metadata, or lose its name.
