@@ -20,7 +20,8 @@ export async function notice (packages: readonly Package[]): Promise<string> {
       byText.getOrInsert(text, new Set()).add(`${name} ${version} (${license})`)
     }
   }
-  return [...byText].map(([text, names]) => [...[...names].toSorted(), '', text].join('\n')).toSorted().join(
-    `\n\n${'-'.repeat(80)}\n\n`
-  )
+  const sections = [...byText].map(([text, names]) => [...[...names].toSorted(), '', text].join('\n')).toSorted()
+  // The Mozilla Public License requires this sentence.
+  const source = 'The source code of each package is available from npm, under the name and version listed here.'
+  return [source, ...sections].join(`\n\n${'-'.repeat(80)}\n\n`)
 }

@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { formatCid } from '../../base/encoding/cid-text.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { blockChunks } from '../../content/ipfs/dag/block-source.ts'
+import { embeddedPreview, previewSearchBytes } from '../../content/media/embedded-preview.ts'
 import { withQuery } from '../../content/sites/redirects.ts'
 import { disposition } from '../http/disposition.ts'
 import { symlinkType } from '../http/media-types.ts'
@@ -16,7 +17,7 @@ import { formatFor, formatTypes } from './formats.ts'
 import type { Mount, Visit } from './mount.ts'
 import { redirect } from './mount.ts'
 import type { File } from './outline.ts'
-import { fileAt, readOutline } from './outline.ts'
+import { fileAt, readOutline, startOf } from './outline.ts'
 import { blockPage } from './pages/block-page.ts'
 import { folderName, folderPage } from './pages/folder-page.ts'
 import { htmlType, pagesVersion } from './pages/layout.ts'
@@ -113,10 +114,17 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
     return serve({ type: symlinkType, etag, body: seekable(bytesOfName(node.target)) }, exchange)
   }
   if (node.kind === 'file') {
+    const file = fileAt(target.cid, node, read)
+    const preview = query.get('format') === 'thumbnail'
+      ? await embeddedPreview(await startOf(file, previewSearchBytes))
+      : undefined
+    if (preview !== undefined) {
+      return serve({ type: 'image/jpeg', etag: `"${target.cid}.thumbnail"`, body: seekable(preview) }, exchange)
+    }
     const isNamed = query.has('filename') || query.get('download') === 'true'
     const saveAs = isNamed ? saveAsFor(exchange, 'inline', target.name || target.cid.toString()) : undefined
     const name = query.get('filename') ?? target.name
-    return await fileResponse(fileAt(target.cid, node, read), { name, etag, saveAs }, exchange)
+    return await fileResponse(file, { name, etag, saveAs }, exchange)
   }
   // Relative links need the slash.
   if (!exchange.path.endsWith('/')) return redirect(301, withQuery(urlPath([...segments, '']), query))

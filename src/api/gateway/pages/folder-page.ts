@@ -8,6 +8,7 @@ import { escapeHtml } from '../../../base/encoding/html.ts'
 import { type DirectoryEntry, directoryLinks, entryOf } from '../../../content/ipfs/dag/content-reader.ts'
 import { type FolderLink, unixFsNode } from '../../../content/ipfs/dag/unixfs-node.ts'
 import { headersFile } from '../../../content/sites/headers.ts'
+import { contentTypeOf } from '../../http/media-types.ts'
 import type { Mount, Visit } from '../mount.ts'
 import type { Read } from '../reader.ts'
 import { urlPath } from '../target.ts'
@@ -77,7 +78,8 @@ function previewGrid ({ segments }: Request, entries: readonly DirectoryEntry[])
     const caption = `<a href="${url}" title="${name}"><span dir="auto">${name}</span><small>${
       formatBytes(entry.size)
     }</small></a>`
-    const image = `<img loading="lazy" decoding="async" src="${url}" alt="View ${name}">`
+    const source = contentTypeOf(entry.name) === 'image/jpeg' ? `${url}?format=thumbnail` : url
+    const image = `<img loading="lazy" decoding="async" src="${source}" alt="View ${name}">`
     return previewOf(entry) === 'image'
       ? `<li><a href="${escapeHtml(queryOf('view', entry.name))}" rel="nofollow">${image}</a>${caption}`
       : `<li><video controls preload="none" src="${url}" aria-label="${name}"></video>${caption}`

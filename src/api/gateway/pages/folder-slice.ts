@@ -7,7 +7,7 @@ import { percentDecode, percentEncode } from '../../../base/encoding/file-names.
 import type { FolderLink } from '../../../content/ipfs/dag/unixfs-node.ts'
 import { contentTypeOf } from '../../http/media-types.ts'
 
-/** The maximum number of previews on a page. The server does not scale images, so a browser downloads each one whole. */
+/** The maximum number of previews on a page. A browser downloads the whole of each image that embeds no smaller one. */
 export const maxPreviews = 50
 /** The maximum number of entries on a page, including the previews. */
 export const maxEntries = 500

@@ -2,7 +2,7 @@
 import { escapeHtml } from '../../../base/encoding/html.ts'
 
 /** Part of the ETag of generated pages. Raise it when their HTML changes. */
-export const pagesVersion = 6
+export const pagesVersion = 7
 
 export const htmlType = 'text/html; charset=utf-8'
 
