@@ -1,10 +1,13 @@
 /** Parses bandwidth limits: `1MB`, `500 kB/s`, `8Mbit/s`, `8Mbps`, `off`. */
-import { readSize } from './size.ts'
+import { readSize, sizeProblem } from './size.ts'
 
 /** The lowest limit in bytes per second. Below it, a few concurrent transfers of 1 MiB blocks run into timeouts. */
 const minRate = 100_000
 
-export const rateRule = 'must be "off" or at least 100kB/s, such as 1MB/s or 8Mbit/s. Slower transfers would time out'
+/** Explains why `readRate` refuses a value. */
+export const rateRule = (value: unknown): string =>
+  (typeof value === 'string' ? sizeProblem(value) : undefined)
+    ?? 'must be "off" or at least 100kB/s, such as 1MB/s or 8Mbit/s. Slower transfers would time out'
 
 /** Returns the limit in bytes per second, 0 for none, or undefined if it is invalid or too low. */
 export function readRate (value: unknown): number | undefined {
@@ -26,4 +29,4 @@ export const rateText = (rate: number): string =>
     ? 'off'
     : rate < 1e6
     ? `${Number((rate / 1e3).toFixed(1))} kB/s`
-    : `${Number((rate / 1e6).toFixed(3))} MB/s`
+    : `${Number((rate / 1e6).toFixed(2))} MB/s`

@@ -8,7 +8,7 @@ import { formatDuration, parseDuration } from '../../base/encoding/go/duration.t
 import { isObject } from '../../base/encoding/object-fields.ts'
 import { checkIdCharacters, peerIdOfText } from '../../base/encoding/parse-address.ts'
 import { rateRule, readRate } from '../../base/input/rate.ts'
-import { readSize } from '../../base/input/size.ts'
+import { readSize, sizeProblem } from '../../base/input/size.ts'
 import type { Json } from '../json.ts'
 import type { Kind } from './schema.ts'
 import { typeName } from './schema.ts'
@@ -227,7 +227,7 @@ export const credentialsKind: Kind<Readonly<Record<string, string>> | null> = {
 const units = [['TB', 1e12], ['GB', 1e9], ['MB', 1e6], ['KB', 1e3]] as const
 const bytesOf = (text: string): number => {
   const bytes = readSize(text)
-  if (bytes === undefined) throw new Error('expected a size such as "10GB" or "512MiB"')
+  if (bytes === undefined) throw new Error(sizeProblem(text) ?? 'expected a size such as "10GB" or "512MiB"')
   return bytes
 }
 const sizeText = (bytes: number): string => {
@@ -249,7 +249,7 @@ export const rateKind: Kind<number> = {
   expected: 'a rate such as "1MB/s"',
   decode: (value) => {
     const rate = readRate(value)
-    if (rate === undefined) throw new Error(rateRule)
+    if (rate === undefined) throw new Error(rateRule(value))
     return rate
   },
   encode: (rate) => rate === 0 ? 'off' : `${sizeText(rate)}/s`
