@@ -1,6 +1,7 @@
 /** Assembles the peer that runs in the leader tab: creates its components and starts them in order. */
 import { type Api, createLocalApi } from '../src/api/api.ts'
 import { ApiError } from '../src/api/errors.ts'
+import { handle } from '../src/api/routes/handle.ts'
 import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { nameRoutesFor } from '../src/api/routes/names.ts'
@@ -32,6 +33,9 @@ import { createLibp2pTransport } from '../src/network/transport/libp2p/libp2p.ts
 import { tabNames } from './features/publishing/tab-names.ts'
 import { dialedHost } from './features/sharing/gateway-choice.ts'
 import { tabSharingRoutes } from './features/sharing/tab-sharing.ts'
+import { tabApi } from './features/tab-api.ts'
+import { tabRemovalRoutes } from './features/tab-removals.ts'
+import { waitingFilesRoute } from './features/waiting-files.ts'
 import { serveCall } from './helia/calls.ts'
 import type { TabHelia } from './helia/tab-helia.ts'
 import { IdleReplication } from './ipfs/idle-replication.ts'
@@ -41,7 +45,7 @@ import { TabConnector } from './ipfs/tab-connector.ts'
 import { watchLifecycle } from './page-lifecycle.ts'
 import { keepAddresses, knownAddresses } from './profile/known-addresses.ts'
 import type { Profile } from './profile/profile.ts'
-import { databaseNames } from './profile/profile.ts'
+import { databaseNames, saveName } from './profile/profile.ts'
 import { openIdbBlocks } from './store/idb-blocks.ts'
 import { openIdbStore } from './store/idb-store.ts'
 import { estimateQuota } from './store/quota.ts'
@@ -229,7 +233,14 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       ...inventoryRoutes(forwardedInventory(peer.context, () => peer.members(), noInventory)),
       ...historyRoutes(recorder),
       ...nameRoutesFor(() => names),
-      ...tabSharingRoutes(peer, (server) => dialedHost(transport.node.getConnections(server)))
+      ...tabSharingRoutes(peer, (server) => dialedHost(transport.node.getConnections(server))),
+      ...tabRemovalRoutes(peer),
+      waitingFilesRoute(peer, connector),
+      handle(tabApi.tabRename, async (_, { body: { name } }) => {
+        await saveName(options.profile, name)
+        Object.assign(peer.context.options, { peername: name })
+        await announce()
+      })
     ]
     const served = createLocalApi(peer, { invitation: () => link, routes })
     stack.defer(() => served.close())

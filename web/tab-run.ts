@@ -10,7 +10,7 @@ import type { ConnectionState } from '../src/cluster/types.ts'
 import { type RunningPeer, runPeer } from './compose.ts'
 import { LeftError, OtherClusterError } from './errors.ts'
 import type { TabHelia } from './helia/tab-helia.ts'
-import type { Profile } from './profile/profile.ts'
+import { currentName, type Profile } from './profile/profile.ts'
 import { firstStore } from './profile/select-profile.ts'
 import { type TabChannel, tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
@@ -76,7 +76,7 @@ export class TabRun implements Startable {
       run: async ({ turn, onLost, signal }) => {
         onConnection('connecting')
         const running = await runPeer(
-          { ...options, name: profile.name, logger, profile, helia, turn, onLost },
+          { ...options, name: await currentName(profile), logger, profile, helia, turn, onLost },
           { signal }
         )
         running.peer.addEventListener('connection:changed', () => this.#shareConnection())

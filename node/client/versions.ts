@@ -1,5 +1,6 @@
 /** Selects a version by the ID or time in an argument, and reads the content of versions. */
 import { CID } from 'multiformats/cid'
+import { blocksByName } from '../../src/api/client/version-blocks.ts'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
 import { type Change, changesBetween } from '../../src/content/versions/changes.ts'
@@ -15,7 +16,6 @@ import { requireNameCipher } from './name-keys.ts'
 import { blocksBelow } from './stored-blocks.ts'
 import { usesUploadToken } from './upload-token.ts'
 import { type SelectionContext, selectVersionAt, versionForms } from './version-at.ts'
-import { blocksByName } from './version-blocks.ts'
 
 /**
  * Returns the version with this ID or CID, or the newest one up to this time. Throws unless there is exactly one.

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
-import { decodeTokens, encodeTokens, maxTokens } from '../../src/api/auth/tokens.ts'
+import { decodeTokens, encodeTokens, maxTokens, tokenForCode } from '../../src/api/auth/tokens.ts'
 import { mapInOrder } from '../../src/base/async/concurrently.ts'
 import { KeyedLock } from '../../src/base/async/keyed-lock.ts'
 import { toArray } from '../../src/base/async/to-array.ts'
@@ -131,6 +131,23 @@ export async function removeToken (folder: Folder, id: string): Promise<TokenRec
     return record
   }
   return undefined
+}
+
+/** Exchanges a login code for its token. Returns undefined if the code is invalid, or has been used. */
+export async function redeemLoginCode (folder: Folder, code: string, now: number): Promise<string | undefined> {
+  const fileOf = (id: string): string => filesOf(id).at(-1) ?? ''
+  const find = async (id: string) => (await readTokenFile(folder, fileOf(id))).find((token) => token.id === id)
+  const issued = await tokenForCode({ find }, code, now)
+  if (issued === undefined) return undefined
+  let token: string | undefined
+  // Compare the record again while the file is locked, so that only one of two simultaneous requests succeeds.
+  await changeTokens(folder, (tokens) => {
+    const at = tokens.findIndex(({ hash }) => hash === issued.used.hash)
+    if (at < 0) return tokens
+    token = issued.token
+    return tokens.with(at, issued.record)
+  }, fileOf(issued.used.id))
+  return token
 }
 
 /**

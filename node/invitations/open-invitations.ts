@@ -27,7 +27,8 @@ type ReadSettings = () => Promise<Invitation>
 
 export interface Invitations {
   readonly issuer: Issuer
-  readonly routes: (settings: ReadSettings) => readonly RestRoute[]
+  /** `record` adds an entry to the history. */
+  readonly routes: (settings: ReadSettings, record: (text: string) => void) => readonly RestRoute[]
   /** Returns the data for a join link that contains the cluster secret. Used by `GET /invite`. */
   readonly withSecret: (settings: ReadSettings) => Promise<Invitation>
 }
@@ -50,8 +51,9 @@ export function openInvitations (
     invitedAddresses(joinAddresses(config(), peerId.toString(), networkInterfaces()))
   return {
     issuer,
-    routes: (settings) => invitationRoutes({
+    routes: (settings, record) => invitationRoutes({
       issuer,
+      record,
       settings,
       serverAddresses,
       isEnforced: () => list.mode !== 'open',

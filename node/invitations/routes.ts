@@ -5,6 +5,7 @@ import { invitationsApi } from '../../src/api/definitions/invitations.ts'
 import { ApiError, badRequest, forbidden, orBadRequest } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
 import type { Invitation, RestRoute, RouteContext } from '../../src/api/routes/route.ts'
+import { plural } from '../../src/base/encoding/counts.ts'
 import { parseDuration } from '../../src/base/encoding/go/duration.ts'
 import { defaultRole, encodeJoinFragment } from '../../src/network/join/join-link.ts'
 import type { Issuer, Terms } from './issuer.ts'
@@ -15,6 +16,8 @@ export interface InvitationHost {
   readonly settings: () => Promise<Invitation>
   readonly serverAddresses: () => readonly Multiaddr[]
   readonly isEnforced: () => boolean
+  /** Adds an entry to the history. */
+  readonly record: (text: string) => void
   /** Creates the member list if this is the first invitation of a new cluster. */
   readonly createListIfNew: () => Promise<void>
 }
@@ -41,7 +44,7 @@ function termsOf (
 }
 
 export const invitationRoutes = (
-  { issuer, settings, serverAddresses, isEnforced, createListIfNew }: InvitationHost
+  { issuer, settings, serverAddresses, isEnforced, createListIfNew, record }: InvitationHost
 ): readonly RestRoute[] => [
   handle(invitationsApi.invitations, () => issuer.unrevoked()),
   handle(invitationsApi.invitationCreate, async (context, { body }) => {
@@ -56,6 +59,7 @@ export const invitationRoutes = (
     }
     await createListIfNew()
     const invitation = await issuer.create(terms)
+    record(`Created an invitation for ${terms.uses === undefined ? 'any reader' : plural(terms.uses, terms.role)}`)
     const fragmentWith = (addresses: readonly Multiaddr[]): string =>
       encodeJoinFragment({ ...link, role: terms.role, invitation, addresses })
     return {
@@ -69,5 +73,6 @@ export const invitationRoutes = (
     if (!await issuer.cancel(id)) {
       throw new ApiError(404, 'this machine has no such invitation. See `pinswarm invite --list`')
     }
+    record('Cancelled an invitation')
   })
 ]

@@ -2,11 +2,11 @@
 import { Mutex } from '../../src/base/async/mutex.ts'
 import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { Startable } from '../../src/base/component.ts'
+import { formatBytes } from '../../src/base/encoding/format-number.ts'
 import { rateText } from '../../src/base/input/rate.ts'
 import { resolveOptions } from '../../src/cluster/components.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
-import { sizeKind } from '../../src/config/schema/value-types.ts'
 import { settingNames, valuesOf } from '../../src/config/settings/settings.ts'
 import type { SettingName, SettingValues } from '../../src/config/settings/types.ts'
 import type { History } from '../../src/features/alerts/history.ts'
@@ -30,7 +30,7 @@ function describe (name: SettingName, values: SettingValues): string {
     case 'peername':
       return `This machine is now called ${values.peername}`
     case 'storage_max':
-      return `The storage limit is now ${sizeKind.encode(values.storage_max) as string}`
+      return `The storage limit is now ${formatBytes(values.storage_max)}`
     case 'replication_factor_min':
     case 'replication_factor_max':
       return `New files now get ${

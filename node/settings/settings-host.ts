@@ -18,7 +18,7 @@ import type { Heartbeat } from '../../src/features/alerts/heartbeat.ts'
 import type { History } from '../../src/features/alerts/history.ts'
 import type { Webhook } from '../../src/features/alerts/webhook.ts'
 import type { Folder } from '../folder/folder.ts'
-import { addToken, readTokens, removeToken } from '../folder/tokens.ts'
+import { addToken, readTokens, redeemLoginCode, removeToken } from '../folder/tokens.ts'
 import { hasAddedDisks, pathOfDisk, readDisks } from '../ipfs/store/disk-list.ts'
 import { blocksFolder } from '../ipfs/store/layout.ts'
 import { idFileName } from '../ipfs/store/store-id.ts'
@@ -156,13 +156,19 @@ export const settingsHost = (
   // entries.
   addToken: async (record) => {
     await addToken(folder, record)
-    if (!isUploadToken(record)) history.add({ kind: 'settings:changed', text: 'Created an API token' })
+    if (!isUploadToken(record)) {
+      history.add({ kind: 'settings:changed', text: `Created the API token “${record.owner}”` })
+    }
   },
+
+  redeemLoginCode: async (code, now) => await redeemLoginCode(folder, code, now),
 
   revokeToken: async (id) => {
     const record = await removeToken(folder, id)
     if (record === undefined) return false
-    if (!isUploadToken(record)) history.add({ kind: 'settings:changed', text: 'Revoked an API token' })
+    if (!isUploadToken(record)) {
+      history.add({ kind: 'settings:changed', text: `Revoked the API token “${record.owner}”` })
+    }
     return true
   }
 })

@@ -73,6 +73,7 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
   return createService({
     ...options,
     routes: [...restRoutes, ...routes].map(guarded),
+    loginPath: allRoutes.login.path,
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),
@@ -98,7 +99,9 @@ export const notInTabsError = (status: number, route: string): ApiError =>
  */
 export function createLocalApi (
   cluster: Cluster,
-  { invitation, routes = [] }: Pick<ApiOptions, 'invitation' | 'routes'>
+  { invitation, routes = [] }: Pick<ApiOptions, 'invitation'> & {
+    readonly routes?: ReadonlyArray<RestRoute<string>> | undefined
+  }
 ): Api {
   const { route, close } = createRouter<RouteContext>({
     routes: [

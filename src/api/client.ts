@@ -209,7 +209,8 @@ export class ClusterClient {
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. An
    * empty selection means all pins. Go peers and browser tabs respond with 404 to this method, and to `removedPins`,
-   * `pinRestore` and `pinErase`. A tab does accept an edit that only shares or unshares CIDs.
+   * `pinRestore` and `pinErase`. A tab does forward three requests to a server: an edit that only shares or unshares
+   * CIDs, `removedPins` without a filter, and `pinRestore` of CIDs.
    */
   pinSet (
     pins: readonly Identifier[] | SelectionRequest,

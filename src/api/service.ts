@@ -54,6 +54,8 @@ export interface ServiceComponents<C> extends ServiceOptions {
   readonly problem?: Problem | undefined
   /** The `aud` claim of the JWTs that this API issues. @default none */
   readonly audience?: string | undefined
+  /** The path of a route that needs no credentials, because it issues them. @default none */
+  readonly loginPath?: string | undefined
 }
 
 export interface Api {
@@ -78,6 +80,7 @@ export function createService<C> (components: ServiceComponents<C>): Api {
     pages,
     problem = failureWith,
     audience,
+    loginPath,
     cors: corsOptions,
     headers = {},
     login,
@@ -124,7 +127,7 @@ export function createService<C> (components: ServiceComponents<C>): Api {
       const { path } = splitUrl(request.url)
       const page = await pages?.(request, path).catch((error: unknown) => errorResponse(problem, error))
       if (page !== undefined) return page.with(extra)
-      const checked = auth === undefined ? {} : await auth.check(request, path)
+      const checked = auth === undefined || path === loginPath ? {} : await auth.check(request, path)
       if (checked instanceof ApiResponse) {
         // Like Go, send no CORS headers with a 401, unless the request has a scoped token. A page with such a token
         // needs the headers to distinguish an expired token from a network failure.

@@ -95,6 +95,10 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   get leaf (): PeerServices<Replication>['leaf'] {
     return this.#parts.leaf
   }
+  /** The adds that wait until the pinset is current. @internal */
+  get deferred (): PeerServices<Replication>['deferred'] {
+    return this.#parts.deferred
+  }
   get peerId (): PeerId {
     return this.context.self
   }

@@ -7,7 +7,14 @@ import { plural } from '../base/encoding/counts.ts'
 export const items = (count: number): string => plural(count, 'item')
 
 /** A remedy that the dashboard offers as a button. */
-export type Action = 'replace' | 'show-files' | 'enable-repair' | 'raise-limit' | 'retry' | 'add-machine'
+export type Action =
+  | 'replace'
+  | 'show-files'
+  | 'enable-repair'
+  | 'raise-limit'
+  | 'lower-copies'
+  | 'retry'
+  | 'add-machine'
 
 /** A remedy that `pinswarm status` and alerts offer. `purpose` begins a sentence, as in `To add a machine`. */
 export type Command = readonly [purpose: string, command: string]

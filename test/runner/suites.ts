@@ -139,7 +139,7 @@ const slow = [
 
 /** The Playwright tests of the main flows, and of the safety of a tab's data and secret. */
 const mainFlows = [
-  'e2e/dashboard/{access,encryption,folders,remote,tab}',
+  'e2e/dashboard/{access,encryption,folders,offline,remote,restoring,tab}',
   'e2e/tabs/{old-browsers,resting-tab,tab-and-node,tab-and-tab,watches,web-app,webrtc-direct}',
   'e2e/tabs/{first-sync,frozen-tab,full-tab,membership,tab-life}',
   'e2e/{origins/*,examples/encryption,examples/library,examples/shared-notes}'

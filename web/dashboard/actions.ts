@@ -11,6 +11,7 @@ import { editPins, requestOf } from './pin-edits.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
 import { confirmRemoval, type NamesByCid } from './removal.ts'
+import { restoreNames } from './restore-names.ts'
 import { getName } from './session/get-name.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
@@ -76,17 +77,17 @@ const countFiles = (pins: readonly Pin[]): number =>
 const filesText = (pins: readonly Pin[]): string =>
   pins[0] !== undefined && countFiles(pins) === 1 ? titleOf(pins[0]) : plural(countFiles(pins), 'item')
 
-/** Undoes the removal of pins. */
+/** Adds removed pins again. */
 export async function repin (session: Session, pins: readonly Pin[]): Promise<void> {
   const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, restoreRequestOf(pin)))
   reportFailures('Could not restore', outcome)
   if (outcome.done.length > 0) toast({ text: `Restored ${filesText(outcome.done)}` })
 }
 
-/** Removes a name, or only one of its versions. Returns the removed pins, which `repin` needs to undo the removal. */
+/** Removes a name, or only one of its versions. Returns the removed pins, which `repin` needs to undo the removal. A customer cannot, and gets none. */
 export async function removeVersions (session: Session, name: string, version?: string): Promise<readonly Pin[]> {
   const { client } = session
-  const cids = version === undefined ? await versionsOf(session, name) : [version]
+  const cids = session.account !== undefined ? [] : version === undefined ? await versionsOf(session, name) : [version]
   const { done, failures } = await forAll(cids, async (cid) => await client.pinGet(cid))
   if (failures.length > 0) throw failures[0]
   await client.names.remove(name, { version })
@@ -98,6 +99,11 @@ export async function restore (session: Session, pins: readonly Pin[]): Promise<
   const text = 'The cluster will store them again, with their former options.'
   if (pins.length === 0) return
   if (countFiles(pins) > 1 && !await confirm({ title: `Restore ${filesText(pins)}?`, text, action: 'Restore' })) return
+  await restoreNames(session, pins, async (chosen) => await restoreRecorded(session, chosen))
+    .catch((error: unknown) => toastError('Could not restore', error))
+}
+
+async function restoreRecorded (session: Session, pins: readonly Pin[]): Promise<void> {
   const failures: unknown[] = []
   const restored = new Set<string>()
   let missing = 0
@@ -140,13 +146,13 @@ export async function unpin (
   })
   const done = outcome.done.flat()
   reportFailures('Could not remove', outcome)
-  if (done.length === 0) return false
-  toast({
-    text: `Removed ${filesText(done)}`,
-    undo: async () => {
-      await repin(session, done)
+  if (outcome.done.length === 0) return false
+  toast(
+    done.length === 0 ? { text: `Removed ${plural(outcome.done.length, 'item')}` } : {
+      text: `Removed ${filesText(done)}`,
+      undo: async () => await restoreNames(session, done, async (pins) => await repin(session, pins))
     }
-  })
+  )
   return true
 }
 

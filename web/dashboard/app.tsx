@@ -3,20 +3,23 @@ import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import { errorText } from '../../src/base/component.ts'
 import type { WebPeer } from '../web-peer.ts'
+import { DriveShell } from './drive-shell.tsx'
 import { endPinList } from './pin-list/pin-list.ts'
 import { navigate, useRoute } from './route.ts'
 import type { RemoteOptions } from './session/remote.ts'
 import { remoteSession } from './session/remote.ts'
-import { forgetLogin } from './session/saved-settings.ts'
+import { forgetLogin, rememberJoining } from './session/saved-settings.ts'
 import type { Session } from './session/session.ts'
 import type { Start, TakenLink } from './session/start.ts'
 import { decideStart, takeJoinLink, takeToken } from './session/start.ts'
 import { tabSession } from './session/tab.ts'
+import { endWaitingFiles } from './session/waiting-files.ts'
 import { Shell } from './shell.tsx'
 import { Loading } from './ui/index.ts'
 import { endUploads } from './uploads/uploads.ts'
 import { ConnectPage } from './views/connect/connect.tsx'
 import { JoinPage } from './views/connect/join.tsx'
+import { LoginLinkPage } from './views/connect/login-link.tsx'
 import { LoginPage } from './views/connect/login.tsx'
 import { ResumePage } from './views/connect/resume.tsx'
 
@@ -59,7 +62,11 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
     session === undefined ? undefined : () => {
       endPinList(session)
       endUploads(session)
+      endWaitingFiles(session)
     }, [session])
+  useEffect(() => {
+    if (state.kind !== 'deciding' && state.kind !== 'connect') rememberJoining(state.kind === 'join')
+  }, [state.kind])
   useEffect(() => {
     const abort = new AbortController()
     decideStart(link, abort.signal).then(go, (error: unknown) => {
@@ -73,7 +80,7 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
     // Handles a join link or token URL pasted into the address bar of an open page.
     const onHash = (): void => {
       takeToken()
-      if (location.hash.startsWith('#join=')) {
+      if (/^#(join|login)=/.test(location.hash)) {
         void decideStart(takeJoinLink(), AbortSignal.timeout(10_000)).then(replace)
       }
     }
@@ -92,6 +99,8 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
       return <ResumePage name={state.name} keepSecret={state.keepSecret} onJoined={openTab} onOther={showConnect} />
     case 'login':
       return <LoginPage url={state.url} onOpen={openRemote} onCancel={showConnect} />
+    case 'login-link':
+      return <LoginLinkPage url={state.url} code={state.code} onStart={go} />
     case 'remote':
       return <Loading />
     case 'connect':
@@ -106,6 +115,8 @@ export function App ({ link }: { readonly link: TakenLink }): JSX.Element {
             }}
           />
         )
-        : <Shell session={state.session} />
+        : state.session.account === undefined
+        ? <Shell session={state.session} />
+        : <DriveShell session={state.session} account={state.session.account} />
   }
 }

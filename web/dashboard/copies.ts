@@ -10,7 +10,7 @@ export interface Copies extends Health {
   readonly expected: number
   /** The number of expected servers that are offline or do not respond. */
   readonly unreachable: number
-  /** The number of tabs that hold the pin. They do not count as copies. */
+  /** The number of tabs that hold the pin, and do not count as copies. */
   readonly tabs: number
 }
 
@@ -30,11 +30,14 @@ function healthOf (pin: Pin, statuses: Statuses, members: Members, reported: Hea
 export function copiesOf (pin: Pin, statuses: Statuses, members: Members, reported: Health | undefined): Copies {
   const health = healthOf(pin, statuses, members, reported)
   const reasons = Object.values(health.missing)
+  const isCounted = (peer: string): boolean =>
+    health.localOnly === undefined && pin.allocations.some((id) => String(id) === peer)
   return {
     ...health,
     expected: Math.max(health.minimum, health.copies + reasons.length),
     unreachable: reasons.filter((reason) => reason === 'offline' || reason === 'unresponsive').length,
-    tabs: [...statuses].filter(([peer, { status }]) => status === 'pinned' && members.isTab(peer)).length
+    tabs: [...statuses].filter(([peer, { status }]) => status === 'pinned' && members.isTab(peer) && !isCounted(peer))
+      .length
   }
 }
 

@@ -42,8 +42,12 @@ export const shorten = (text: string, head = 8, tail = 6): string =>
 
 /** Returns a pin's display name: its name, or else its shortened CID. */
 export const titleOf = (
-  { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
-): string => name === '' ? shorten(cid.toString()) : `“${publishedName({ cid: cid.toString(), name }) ?? name}”`
+  { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string },
+  session: Viewer = {}
+): string =>
+  name === ''
+    ? shorten(cid.toString())
+    : `“${nameTitle(session, publishedName({ cid: cid.toString(), name }) ?? name)}”`
 
 /** Formats items as an English list of at most three, followed by a count of the rest: "a, b, c, and 2 others". */
 export const listText = (items: readonly string[]): string =>
@@ -51,3 +55,17 @@ export const listText = (items: readonly string[]): string =>
 
 /** Returns the Unix time in ms at which a version was published. */
 export const timeOfVersion = ({ time, number }: NameVersion): number => time ?? number
+
+/** Starts a message with a capital letter, unless it starts with a quoted name. */
+export const capitalized = (text: string): string => text.replace(/^\p{Ll}/u, (first) => first.toUpperCase())
+
+/** The part of a session that tells whether its user is a customer. */
+interface Viewer {
+  readonly account?: { readonly state: { readonly prefix: string } } | undefined
+}
+
+/** Returns a name, or a path that begins with one, without the prefix of a customer's account. */
+export function nameTitle ({ account }: Viewer, name: string): string {
+  const prefix = account?.state.prefix ?? ''
+  return name.startsWith(prefix) ? name.slice(prefix.length) : name
+}

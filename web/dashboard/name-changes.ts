@@ -7,21 +7,20 @@ import { encrypting } from '../../src/api/client/name-client/encrypted-source.ts
 import type { PublishCallOptions } from '../../src/api/client/names.ts'
 import { newRequestId } from '../../src/api/client/requests/request-id.ts'
 import { ApiError } from '../../src/api/errors.ts'
-import { headsOf } from '../../src/content/versions/history.ts'
-import type { NameSource, NameState, PublishOptions } from '../../src/content/versions/names.ts'
+import { commitChange } from '../../src/content/versions/commit.ts'
+import { headsOf, stateOf } from '../../src/content/versions/history.ts'
+import type { NameSource, NameState } from '../../src/content/versions/names.ts'
 import { keysOf } from '../../src/content/versions/recipients.ts'
 import { type CidAt, pathLookup } from './content/blocks.ts'
 import { encryptedHeadOf, keyringOf } from './encryption/keyring.ts'
-import { listText, plural } from './format.ts'
+import { plural } from './format.ts'
 import { copiesText, isMergeable, isMergeRefusal, mergeConflicts } from './name-merge.ts'
-import { getName } from './session/get-name.ts'
 import { membersOf } from './session/members.ts'
 import type { Session } from './session/session.ts'
 import { choose, confirm, type Confirmation } from './ui/dialog.tsx'
 import { toast } from './ui/toast.tsx'
 import { datedEntries } from './uploads/dated-entries.ts'
 import { keepBoth } from './uploads/keep-both.ts'
-import { type UploadItem, uploadsOf } from './uploads/uploads.ts'
 
 export interface Change {
   readonly name: string
@@ -33,6 +32,15 @@ export interface Change {
    * gets another name.
    */
   readonly overwrite?: readonly string[]
+  /** Encrypts a new name to the key that the user has entered. */
+  readonly encrypts?: boolean
+}
+
+export interface Published {
+  /** The heads after the change. */
+  readonly state: NameState | undefined
+  /** The number of uploaded files that the folder already had. */
+  readonly skipped: number
 }
 
 type Kind = Change['source']['kind']
@@ -44,7 +52,7 @@ const unmergedWarning = ({ conflicts }: NameState): string =>
 
 /** Returns the warnings that the user must see before a change of this kind. */
 export const warningsOf = (state: NameState, kind: Kind): readonly string[] => [
-  ...state.current.shared ? [`“${state.name}” is shared, so this change becomes public.`] : [],
+  ...state.current.shared ? ['It is shared, so this change becomes public.'] : [],
   ...state.conflicts.length === 0 || (kind === 'edit' && isMergeable(state)) ? [] : [unmergedWarning(state)]
 ]
 
@@ -61,7 +69,7 @@ const outdated = (subject: string): Error =>
 
 /**
  * Throws unless the user's confirmation of a change still applies to the `latest` state of the name. An edit applies to
- * a newer version, such as a merge, if all that it removes or moves is exactly as the user saw it.
+ * a newer version, such as a merge, if all that it removes, moves or restores is exactly as the user saw it.
  */
 async function checkStillApplies (
   { seen, source }: Change,
@@ -77,10 +85,9 @@ async function checkStillApplies (
     || latest.conflicts.some(({ cid }) => !seen.conflicts.some((known) => known.cid === cid))
   ) throw outdated('the name')
   if (source.kind !== 'edit' || latest.current.content === seen.current.content) return
-  for (const path of [...source.remove ?? [], ...source.move?.map(({ from }) => from) ?? []]) {
-    if (await cidAt(seen.current.content, path) !== await cidAt(latest.current.content, path)) {
-      throw outdated(`“${path}”`)
-    }
+  const { remove = [], move = [], restore = [] } = source
+  for (const path of [...remove, ...move.map(({ from }) => from), ...restore.map((each) => each.path)]) {
+    if (await cidAt(seen.current, path) !== await cidAt(latest.current, path)) throw outdated(`“${path}”`)
   }
 }
 
@@ -119,11 +126,17 @@ async function placeFiles (
   const members = membersOf(session)
   // A shared version does not reveal the name of the machine.
   const author = (latest.current.shared ? '' : members.nameOf(members.self)) || 'copy'
-  return await keepBoth(keyringOf(session).keys.readerOf(latest.current), entries, {
-    storedAt: async (path) => await cidAt(latest.current.content, path),
+  const { keys } = keyringOf(session)
+  return await keepBoth(keys.readerOf(latest.current), entries, {
+    storedAt: async (path) => {
+      const content = await cidAt(latest.current, path)
+      const stored = keys.storedPath(latest.current, path.split('/'))
+      if (content !== undefined) keys.locate(content, [latest.current.cid, 'content', ...stored].join('/'))
+      return content
+    },
     mayReplace: async (path, cid) =>
       seen !== undefined && overwrite.some((each) => `${path}/`.startsWith(`${each}/`))
-      && await cidAt(seen.current.content, path) === cid,
+      && await cidAt(seen.current, path) === cid,
     label: { author, time: Date.now() },
     signal
   })
@@ -133,108 +146,66 @@ async function placeFiles (
 const isUpload = (source: Change['source']): boolean =>
   source.kind === 'edit' ? source.entries.some(({ kind }) => kind !== 'directory') : source.kind !== 'path'
 
-/** For a `path` source that is encrypted, `options` must have its `recipientsHash`. */
-export async function publishChange (
+/** Makes one attempt to publish a change. `given` is the state of the name that it must replace. */
+async function publishOnto (
   session: Session,
   change: Change,
-  options: PublishCallOptions = {}
-): Promise<void> {
-  const { name, source } = change
-  const { signal } = options
-  const { names } = session.client
-  let { seen } = change
-  let latest = await names.get(name, { signal })
-  // Do not publish twice: an earlier attempt with this request ID may have succeeded although its response was lost.
-  if (latest?.versions.some(({ request }) => request === options.request) === true) return
+  given: NameState | undefined,
+  options: PublishCallOptions
+): Promise<Published> {
+  const [{ name, source, encrypts }, { signal }, keyring] = [change, options, keyringOf(session)]
+  let [{ seen }, latest] = [change, given]
   if (source.kind === 'edit' && seen !== undefined && latest !== undefined && isMergeable(latest)) {
     latest = await mergeOrAsk(session, latest, { signal })
     // The user has agreed to drop any conflicts that remain.
     seen = { ...seen, conflicts: latest?.conflicts ?? [] }
   }
-  const nameCipher = source.kind === 'path' ? undefined : await keyringOf(session).nameCipherFor(latest)
-  const cidAt = pathLookup(session.client, { signal }, nameCipher)
+  const nameCipher = source.kind === 'path' ? undefined : await keyring.nameCipherFor(latest)
+  const cidAt = pathLookup(session, { signal }, nameCipher)
   await checkStillApplies({ ...change, seen }, latest, cidAt)
-  const encryption = isUpload(source) ? keyringOf(session).encryptionFor(latest) : undefined
-  const placed = source.kind === 'edit' && latest !== undefined
+  const keys = encrypts === true
+    ? await keyring.keysForNewName()
+    : { nameCipher, encryption: isUpload(source) ? keyring.encryptionFor(latest) : undefined }
+  const placed = source.kind === 'edit' && latest !== undefined && source.entries.length > 0
     ? await placeFiles(session, change, { entries: source.entries, latest, cidAt, signal })
     : undefined
   const dated = latest !== undefined && source.kind !== 'path' && source.entries.length > 0
-    ? await datedEntries(
-      session.client,
-      latest,
-      { ...source, entries: placed?.entries ?? source.entries },
-      { cidAt, signal }
-    )
+    ? await datedEntries(session, latest, { ...source, entries: placed?.entries ?? source.entries }, { cidAt, signal })
     : undefined
   // Encrypt into Blobs, because a browser cannot stream a request to every server.
-  await encrypting(names.publish, true)(
+  const { version } = await encrypting(session.client.names.publish, true)(
     name,
-    { ...source, ...dated && { entries: dated.entries } },
+    { ...source, ...dated && { entries: dated.entries }, ...placed && { remove: placed.remove } },
     {
       ...options,
-      encryption,
-      nameCipher,
+      ...keys,
       preserveMode: dated?.preserveMode,
       preserveMtime: dated?.preserveMtime,
       share: latest?.current.shared,
       replaces: headsOf(latest).map(({ cid }) => cid)
     }
   )
+  const state = stateOf([version])
+  if (encrypts === true && state !== undefined) keyring.acceptNameKey(state)
   if (placed !== undefined && placed.copies.length > 0) toast({ text: copiesText(placed.copies) })
+  return { state, skipped: placed?.skipped ?? 0 }
 }
 
-interface NamedUpload extends Pick<Change, 'name' | 'seen'> {
-  readonly kind: 'file' | 'folder' | 'edit'
-  /** The files to upload, with paths relative to the root of the name. */
-  readonly item: UploadItem
-  /** A sentence for the confirmation dialog that describes what the upload replaces, if anything. */
-  readonly note: string
-  /** The existing files and folders that an edit adds again. The user can keep both, or replace the stored files. */
-  readonly clashes?: readonly string[]
-}
-
-/** Queues an upload to a name, after confirmation where needed. Returns false if the user declines. */
-export async function queueUpload (
+/**
+ * Publishes a change, and repeats it if another writer was first and the user's confirmation still applies. For a `path`
+ * source that is encrypted, `options` must have its `recipientsHash`.
+ */
+export async function publishChange (
   session: Session,
-  { name, seen, kind, item, note, clashes = [] }: NamedUpload,
-  options?: PublishOptions
-): Promise<boolean> {
-  // Refuse an upload that cannot be encrypted before asking any question.
-  keyringOf(session).encryptionFor(seen)
-  await keyringOf(session).nameCipherFor(seen)
-  const hiddenPart = ({ path }: UploadEntry): string | undefined =>
-    seen?.current.shared === true && kind !== 'file'
-      ? path.split('/').find((part) => part.startsWith('.') && !seen.current.hidden.includes(part))
-      : undefined
-  const hidden = [...new Set(item.entries.flatMap((entry) => hiddenPart(entry) ?? []))]
-  const entries = item.entries.filter((entry) => hiddenPart(entry) === undefined)
-  if (hidden.length > 0 && entries.length === 0) throw new Error(`“${name}” is shared, so it cannot take hidden files`)
-  const question = {
-    title: kind === 'edit' ? `Add ${item.title} to “${name}”?` : `Publish a new version of “${name}”?`,
-    text: hidden.length === 0 ? note : `${note} Hidden files are left out: ${listText(hidden)}.`,
-    ...clashes.length > 0
-      ? { action: 'Keep both', alternative: 'Replace' }
-      : { action: kind === 'edit' ? 'Add' : 'Publish' }
-  }
-  const choice = seen === undefined ? 'action' : await confirmChange(seen, kind, question)
-  if (choice === undefined) return false
-  const request = newRequestId()
-  const change = { name, seen, source: { kind, entries }, overwrite: choice === 'alternative' ? clashes : [] }
-  uploadsOf(session).add(item, {
-    name,
-    publish: async (call) => await publishChange(session, change, { ...options, ...call, request, size: item.bytes })
-  })
-  return true
-}
-
-/** Queues an upload that is published as the entire content of a new or existing name. */
-export async function publishUpload (
-  session: Session,
-  name: string,
-  item: UploadItem,
-  options?: PublishOptions
-): Promise<boolean> {
-  const seen = await getName(session, name)
-  const note = 'The upload replaces all of its content. The current version moves to the history.'
-  return await queueUpload(session, { name, seen, kind: item.isFolder ? 'folder' : 'file', item, note }, options)
+  change: Change,
+  { request = newRequestId(), ...options }: PublishCallOptions = {}
+): Promise<Published> {
+  const state = await session.client.names.get(change.name, { signal: options.signal })
+  // Do not publish twice: an earlier attempt with this request ID may have succeeded although its response was lost.
+  if (state?.versions.some((version) => version.request === request) === true) return { state, skipped: 0 }
+  return await commitChange(
+    state,
+    async (latest, attempt) => await publishOnto(session, change, latest, { ...options, request, attempt }),
+    ({ heads }) => stateOf(heads)
+  )
 }

@@ -3,10 +3,10 @@ import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
 import type { ListedPin } from '../../src/api/pin-lists/pin-list.ts'
 import { listedRequest } from '../../src/api/pin-lists/request.ts'
+import { confirmUnload } from './before-unload.ts'
 import { subscribeTo } from './listeners.ts'
 import { problemText } from './problem.ts'
 import type { Session } from './session/session.ts'
-import { confirmUnload } from './uploads/before-unload.ts'
 
 export interface FailedPin {
   readonly cid: string

@@ -74,6 +74,8 @@ export function problemText (error: unknown): string {
   const code = httpStatus(error)
   const text = errorText(error)
   if (code === 413) return 'the upload exceeds the reverse proxy’s size limit. Ask its operator to raise it'
+  // A tab explains itself why it reaches no server.
+  if (code === 503 && errorCodeOf(error) === 'peer_unreachable') return text
   if (isUnreachable(error) && code > 0) return notResponding
   // A body that starts with "<" is an HTML error page from a proxy.
   if (code > 0 && text.startsWith('<')) return `a reverse proxy rejected the request (HTTP ${code})`

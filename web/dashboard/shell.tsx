@@ -1,39 +1,27 @@
-/** The layout around every view: the header, the navigation and the banners. */
+/** The dashboard of a machine: its header, its banners and its views. */
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Headline } from '../../src/api/overview/headline.ts'
 import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
+import { FilesView, Frame, sectionOf } from './frame.tsx'
 import type { Route } from './route.ts'
 import { hrefOf, redirect, useRoute } from './route.ts'
-import { mayChange } from './session/permissions.ts'
 import type { LiveState, Session } from './session/session.ts'
-import type { IconName, Tone } from './ui/index.ts'
-import { Badge, Button, ConfirmHost, Empty, Icon, LinkButton, Toasts, useLiveState } from './ui/index.ts'
-import { lazy, preloadViews } from './ui/lazy.tsx'
+import type { Tone } from './ui/index.ts'
+import { Badge, Button, Icon, useLiveState } from './ui/index.ts'
+import { lazy } from './ui/lazy.tsx'
 import { Mark } from './ui/mark.tsx'
 import { type Names, useNames } from './use-names.ts'
-import { AddDrop } from './views/add/drop.tsx'
-import { Uploading, useUploads } from './views/add/uploading.tsx'
+import { useUploads } from './views/add/uploading.tsx'
 import { OverviewView } from './views/overview.tsx'
 import { FullDisks, ShortSummary } from './views/overview/summary.tsx'
 import { type Health, useHealth } from './views/overview/use-health.ts'
-import { PinsView } from './views/pins.tsx'
 import { RewardsView, useHasRewards } from './views/rewards.tsx'
+import { WaitingBanner } from './views/waiting-files.tsx'
 
-const PinView = lazy(async () => (await import('./views/pin.tsx')).PinView)
-const NameView = lazy(async () => (await import('./views/name.tsx')).NameView)
-const AddView = lazy(async () => (await import('./views/add/add.tsx')).AddView)
 const SettingsView = lazy(async () => (await import('./views/settings.tsx')).SettingsView)
 const InviteDialog = lazy(async () => (await import('./views/invite.tsx')).InviteDialog)
 
-const navItems: ReadonlyArray<readonly [string, string, IconName]> = [
-  ['overview', 'Overview', 'overview'],
-  ['pins', 'Files', 'folder'],
-  ['add', 'Add', 'add'],
-  ['rewards', 'Rewards', 'rewards'],
-  ['settings', 'Settings', 'settings']
-]
-const titles = new Map(navItems.map(([name, title]) => [name, title]))
 /** The views of earlier releases that are now part of the overview. */
 const movedViews = new Map([['peers', '#/overview?details=1'], ['activity', '#/overview']])
 
@@ -64,35 +52,12 @@ const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
 function View (
   { session, route, health }: { readonly session: Session, readonly route: Route, readonly health: Health }
 ): JSX.Element {
-  const [view = '', id] = route.parts
+  const [view = ''] = route.parts
   if (view === 'overview' || movedViews.has(view)) {
     return <OverviewView session={session} health={health} showsDetails={route.query['details'] === '1'} />
   }
-  if (view === 'pins') {
-    return id === undefined ? <PinsView session={session} /> : <PinView key={id} session={session} cid={id} />
-  }
-  if (view === 'names' && id !== undefined) return <NameView key={id} session={session} name={id} />
-  if (view === 'add' && mayChange(session)) return <AddView session={session} />
-  if (view === 'add') {
-    return (
-      <Empty
-        icon="add"
-        title="You have read-only access"
-        action={<LinkButton href={hrefOf('pins')}>Browse files</LinkButton>}
-      >
-        Readers cannot add files. Ask the person who invited you for a link with the Member role.
-      </Empty>
-    )
-  }
   if (view === 'rewards') return <RewardsView session={session} route={route} />
-  if (view === 'settings') return <SettingsView session={session} />
-  return (
-    <Empty
-      icon="search"
-      title="Page not found"
-      action={<LinkButton href={hrefOf('pins')}>Browse files</LinkButton>}
-    />
-  )
+  return view === 'settings' ? <SettingsView session={session} /> : <FilesView session={session} route={route} />
 }
 
 function Head (
@@ -147,7 +112,7 @@ function Head (
 function offlineText ({ mode, live: { failure, isIsolated } }: Session): string {
   if (mode === 'remote') return 'The machine is not responding. The data shown may be out of date.'
   return isIsolated
-    ? 'No other machine is reachable. Your changes will sync when the connection is restored.'
+    ? 'No other machine is reachable. Uploads wait until one is. Folders cannot be changed in other ways.'
     : `pinswarm has stopped in this browser${failure === undefined ? '' : `: ${failure}`}.`
 }
 
@@ -188,73 +153,40 @@ function BlockedBanner (): JSX.Element {
 /** Renders the dashboard for a session. */
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
-  const main = useRef<HTMLElement>(null)
-  // The page of a name belongs to the Files section.
-  const view = route.parts[0] === 'names' ? 'pins' : route.parts[0] ?? 'overview'
-  const address = route.parts.join('/')
+  const view = sectionOf(route)
   const health = useHealth(session)
   const state = useConnectionState(session, health)
-  const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
-  const isFirst = useRef(true)
-  useEffect(() => {
-    if (state === 'live') void preloadViews()
-  }, [state])
+  const hasRewards = useHasRewards(session)
   const names = useNames(session)
   useEffect(() => {
     const moved = movedViews.get(view)
     if (moved !== undefined) redirect(moved)
   }, [view])
-  useEffect(() => {
-    document.title = `${titles.get(view) ?? 'Page not found'} · ${names.machine} · pinswarm`
-  }, [view, names.machine])
-  useEffect(() => {
-    // Moves the focus to the start of a new view, unless the view has focused an element itself. The initial view keeps
-    // the browser's default focus.
-    if (!isFirst.current && main.current?.contains(document.activeElement) !== true) main.current?.focus()
-    isFirst.current = false
-  }, [address])
   return (
-    <div class="shell">
-      <a
-        class="skip"
-        href="#main"
-        onClick={(event) => {
-          event.preventDefault()
-          main.current?.focus()
-        }}
-      >
-        Skip to content
-      </a>
-      <Head
-        session={session}
-        names={names}
-        state={state}
-        headline={view === 'overview' ? undefined : health.headline}
-      />
-      <div class="banners">
-        {state === 'blocked' && <BlockedBanner />}
-        {state === 'offline' && (view !== 'overview' || health.situation === undefined) && <Banner session={session} />}
-        {view !== 'overview' && <FullDisks machines={health.machines} />}
-      </div>
-      <nav class="nav" aria-label="Main">
-        <ul>
-          {navItems.filter(([name]) => isAvailable[name] ?? true).map(([name, title, icon]) => (
-            <li key={name}>
-              <a href={hrefOf(name)} aria-current={name === view ? 'page' : undefined}>
-                <Icon name={icon} size={18} />
-                {title}
-                {name === 'add' && <Uploading session={session} isShown={view === 'add'} />}
-              </a>
-            </li>
-          ))}
-        </ul>
-      </nav>
-      <main class="main" id="main" ref={main} tabIndex={-1}>
-        <View session={session} route={route} health={health} />
-      </main>
-      {mayChange(session) && <AddDrop />}
-      <ConfirmHost />
-      <Toasts />
-    </div>
+    <Frame
+      session={session}
+      place={names.machine}
+      sections={['overview', 'pins', 'add', ...hasRewards ? ['rewards'] : [], 'settings']}
+      head={
+        <Head
+          session={session}
+          names={names}
+          state={state}
+          headline={view === 'overview' || state === 'offline' ? undefined : health.headline}
+        />
+      }
+      banners={
+        <>
+          {state === 'blocked' && <BlockedBanner />}
+          {state === 'offline' && (view !== 'overview' || health.situation === undefined) && (
+            <Banner session={session} />
+          )}
+          <WaitingBanner session={session} />
+          {view !== 'overview' && <FullDisks machines={health.machines} />}
+        </>
+      }
+    >
+      <View session={session} route={route} health={health} />
+    </Frame>
   )
 }

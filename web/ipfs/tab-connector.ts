@@ -3,12 +3,13 @@
  * has priority over replicas of other peers' pins.
  */
 import type { Helia } from '@helia/interface'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { ApiError } from '../../src/api/errors.ts'
 import { abortWith } from '../../src/base/async/signals.ts'
+import { toArray } from '../../src/base/async/to-array.ts'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/base/component.ts'
-import type { Store } from '../../src/base/store/store.ts'
+import { prefixRange, type Store } from '../../src/base/store/store.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ConnectionState } from '../../src/cluster/types.ts'
 import type { FetchBlockOptions, PutOptions } from '../../src/content/ipfs/embedded/backend.ts'
@@ -21,11 +22,15 @@ import type { Pin } from '../../src/model/pin/pin.ts'
 
 /** Key prefix for pins whose content was added in this browser. */
 const ownPrefix = 'web/own/'
+/** Key prefix for those of these pins of which no server is known to have had a copy. */
+const unconfirmedPrefix = 'web/unconfirmed/'
 /**
  * Number of recently added blocks to remember, so that `pin` can tell whether content was added in this browser. Recent
  * blocks are enough, because the root block is added last and is pinned soon afterwards.
  */
 const maxRecent = 10_000
+
+const keysOf = (cid: CID): readonly string[] => [ownPrefix, unconfirmedPrefix].map((prefix) => prefix + cid.toString())
 
 type Connectivity = Pick<ClusterPeer, 'connection' | 'addEventListener' | 'removeEventListener'>
 
@@ -117,14 +122,26 @@ export class TabConnector extends HeliaConnector {
 
   override async pin (pin: Pin, options?: PinProgressOptions): Promise<void> {
     if (this.#recent.has(blockKey(pin.cid))) {
-      await this.#store.batch([{ type: 'put', key: ownPrefix + pin.cid.toString(), value: new Uint8Array(0) }])
+      await this.#store.batch(keysOf(pin.cid).map((key) => ({ type: 'put', key, value: new Uint8Array(0) })))
     }
     await super.pin(pin, options)
   }
 
   override async unpin (cid: CID): Promise<void> {
     await super.unpin(cid)
-    if (await this.isOwn(cid)) await this.#store.batch([{ type: 'del', key: ownPrefix + cid.toString() }])
+    if (await this.isOwn(cid)) await this.#store.batch(keysOf(cid).map((key) => ({ type: 'del', key })))
+  }
+
+  /** Returns the pins whose content was added in this browser, until `confirm` is called for them. */
+  async unconfirmed (): Promise<readonly CID[]> {
+    const keys = await toArray(this.#store.keys(prefixRange(unconfirmedPrefix)))
+    return keys.flat().map((key) => CID.parse(key.slice(unconfirmedPrefix.length)))
+  }
+
+  /** Records that a server has the content of a pin. */
+  async confirm (cid: CID): Promise<void> {
+    const key = unconfirmedPrefix + cid.toString()
+    if (await this.#store.has(key)) await this.#store.batch([{ type: 'del', key }])
   }
 
   /** True while content is being added in this browser. */

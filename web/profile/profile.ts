@@ -98,6 +98,19 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
   })
 }
 
+/** Returns the saved peer name, which another tab may have changed since the profile was loaded. */
+export async function currentName ({ store, name }: Profile): Promise<string | undefined> {
+  const saved = await inProfile(store, async (profile) => await profile.get(keys.name))
+  return saved === undefined ? name : decoder.decode(saved)
+}
+
+export async function saveName ({ store }: Profile, name: string): Promise<void> {
+  await inProfile(
+    store,
+    async (profile) => await saveChanges(profile, { [keys.name]: encoder.encode(name) }, { isNeeded: true })
+  )
+}
+
 /** Returns the heads of the pinset that this profile has stored for a cluster, or undefined if they cannot be read. */
 async function storedHeads (profile: Store, databases: string): Promise<readonly CID[] | undefined> {
   if (!(await knownDatabases(profile)).includes(databases)) return []

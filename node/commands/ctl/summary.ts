@@ -91,6 +91,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
         report,
         alerts,
         raft,
+        minimumCopies: settings?.values.replication_factor_min,
         situation,
         merges,
         hasFixedLimit: await hasFixedLimit(context, report),

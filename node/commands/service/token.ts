@@ -9,7 +9,7 @@ import { formatBytes } from '../../../src/api/overview/format.ts'
 import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
 import { formatGoTime } from '../../../src/base/encoding/go/time.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
-import { readSize } from '../../../src/base/input/size.ts'
+import { readSize, sizeProblem } from '../../../src/base/input/size.ts'
 import { whyNoUploadTokens } from '../../../src/config/open-apis.ts'
 import { addToken, readTokens, removeToken } from '../../folder/tokens.ts'
 import { wrap } from '../cli/wrap.ts'
@@ -68,7 +68,8 @@ export async function createToken (
     maxPins: maxPins === undefined ? undefined : Number(maxPins),
     maxBytes: maxBytes === undefined
       ? undefined
-      : readSize(maxBytes) ?? fail(`--max-bytes ${maxBytes}: expected a size such as 1GB`),
+      : readSize(maxBytes)
+        ?? fail(`--max-bytes ${maxBytes}: ${sizeProblem(maxBytes) ?? 'expected a size such as 1GB'}`),
     requiresEncryption: requireEncryption
   }
   const problem = grantProblem(grant) ?? (isUploadToken(grant) ? whyNoUploadTokens(api) : undefined)

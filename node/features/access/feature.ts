@@ -15,6 +15,7 @@ import { openInvitations } from '../../invitations/open-invitations.ts'
 import { JoinPage } from '../../join-page/join-page.ts'
 import { joinPageRoutes } from '../../join-page/routes.ts'
 import type { Feature } from '../feature.ts'
+import { listHistory } from './list-history.ts'
 import { mayCreateList } from './new-list.ts'
 import { openListSigner } from './open-signer.ts'
 import { serverMembership } from './server-membership.ts'
@@ -68,12 +69,13 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
     const joinPage = new JoinPage({ ...options, peerId, upgrade: inlet.upgrade })
     const settings = async (): Promise<Invitation> =>
       joinPage.complete(await resolvedInvitation(config(), peerId, transport.addresses()))
-    const localRoutes = invitations.routes(settings)
+    const record = (text: string): void => void server.recorder.history.add({ kind: 'settings:changed', text })
+    const localRoutes = invitations.routes(settings, record)
     return {
       joinPage,
       localRoutes,
       secretInvitation: async () => await invitations.withSecret(settings),
-      services: [joinPage, ...membership.services, sightings.watching(peer)],
+      services: [joinPage, ...membership.services, sightings.watching(peer), listHistory(list, record)],
       routes: [...joinPageRoutes(joinPage, file, config), ...localRoutes, ...membership.routes],
       problems: membership.problems
     }

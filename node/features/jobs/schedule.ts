@@ -42,9 +42,15 @@ interface Entry {
   endedAt: number
   lastError: string | undefined
   failures: number
+  /** The end of the last run as Unix time in ms, if it failed since the start. */
+  failedAt?: number | undefined
   /** Their running times are those at the last success. */
   leftOut: StoredJob['leftOut']
 }
+
+/** Returns the running time at which a job that has failed is due again. */
+const retryTime = ({ stored: { interval }, endedAt, failures }: Entry): number =>
+  failures === 0 ? 0 : endedAt + backoffTime(failures, minute, Math.min(interval, hour))
 
 export class Schedule {
   readonly #components: ScheduleComponents
@@ -104,14 +110,19 @@ export class Schedule {
   }
 
   list (): StoredJob[] {
-    return [...this.#entries.values()].map(({ stored, lastSuccess, succeededAt, lastError, leftOut }) => ({
-      ...stored,
-      lastSuccess,
-      uptimeSinceSuccess: Math.round(this.#uptime - succeededAt),
-      lastError,
-      isRunning: stored.id === this.#running,
-      leftOut: aged(leftOut, this.#uptime - succeededAt)
-    }))
+    return Array.from(this.#entries.values(), (entry) => {
+      const { stored, lastSuccess, succeededAt, lastError, failedAt, leftOut } = entry
+      const nextTry = this.#components.clock.now() + Math.max(0, Math.round(retryTime(entry) - this.#uptime))
+      return {
+        ...stored,
+        lastSuccess,
+        uptimeSinceSuccess: Math.round(this.#uptime - succeededAt),
+        lastError,
+        ...lastError !== undefined && stored.job !== undefined && { failedAt, nextTry },
+        isRunning: stored.id === this.#running,
+        leftOut: aged(leftOut, this.#uptime - succeededAt)
+      }
+    })
   }
 
   /** Returns the job to run now. Jobs run in rounds, so that one that is always due cannot starve the others. */
@@ -136,6 +147,7 @@ export class Schedule {
     if (entry === undefined || outcome === undefined) return
     entry.endedAt = this.#uptime
     entry.lastError = outcome.error
+    entry.failedAt = outcome.error === undefined ? undefined : this.#components.clock.now()
     entry.failures = outcome.error === undefined ? 0 : entry.failures + 1
     if (outcome.error !== undefined) return
     entry.lastSuccess = this.#components.clock.now()
@@ -144,15 +156,13 @@ export class Schedule {
     entry.succeededAt = this.#uptime
   }
 
-  #isDue ({ stored, lastSuccess, succeededAt, endedAt, lastError, failures }: Entry): boolean {
+  #isDue (entry: Entry): boolean {
+    const { stored, lastSuccess, succeededAt, lastError } = entry
     const { interval, at } = stored
-    const longestDelay = Math.min(interval, hour)
-    if (lastError !== undefined) {
-      return failures === 0 || this.#uptime - endedAt >= backoffTime(failures, minute, longestDelay)
-    }
+    if (lastError !== undefined) return this.#uptime >= retryTime(entry)
     const [now, sinceByUptime] = [this.#components.clock.now(), this.#uptime - succeededAt]
     // A success in the future means that the clock was set back. The next run records a time that is valid again.
-    if (now < lastSuccess) return sinceByUptime >= longestDelay
+    if (now < lastSuccess) return sinceByUptime >= Math.min(interval, hour)
     return now >= dueTime({ ...stored, lastSuccess })
       || sinceByUptime >= interval + (at === undefined ? 0 : longDayMargin)
   }

@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../base/component.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Added } from '../../content/adder/adder.ts'
 import { withMark } from '../../content/versions/encryption-mark.ts'
-import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
+import { recordKey, versionPrefix, withoutVersionPrefix } from '../../content/versions/syntax.ts'
 import type { EditOptions, PinEdit } from '../../model/pin/editing.ts'
 import { laterExpiry } from '../../model/pin/kept-options.ts'
 import type { PinSummary } from '../../model/pin/pin-info.ts'
@@ -86,7 +86,7 @@ type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
  * of a published name, the check applies to that name, which follows `versionPrefix`.
  */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
-  const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
+  const name = withoutVersionPrefix(pinName)
   if (grant?.namePrefix !== undefined && !name.startsWith(grant.namePrefix)) {
     throw forbidden(`this token only allows files whose name begins with ${JSON.stringify(grant.namePrefix)}`)
   }

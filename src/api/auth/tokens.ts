@@ -36,6 +36,8 @@ export interface TokenRecord extends Grant {
   readonly createdAt: number
   /** Expiry time in Unix ms. If omitted, the token never expires. */
   readonly expiresAt?: number | undefined
+  /** Set until a login code has been exchanged for the token. It is the Unix time in ms at which the code expires. */
+  readonly loginExpiresAt?: number | undefined
 }
 
 /** Looks up tokens. It is queried on every request, so revocation takes effect immediately. */
@@ -46,7 +48,9 @@ export interface TokenSource {
 /** The key in a pin's metadata under which the owner is stored when a scoped token creates the pin. */
 export const ownerKey = 'owner'
 
-const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
+const form = /^(pw[tc])_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
+/** How long a login code can be exchanged for its token, in ms. */
+const loginLifetime = 7 * 86_400_000
 const ownerForm = /^[\p{L}\p{N}._@+-]{1,64}$/u
 export const maxTokens = 10_000
 /** Maximum length of the token file, in characters. */
@@ -92,36 +96,76 @@ async function hashOf (secret: string): Promise<string> {
   return hex(new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(secret))))
 }
 
+const newSecret = (): string => base64url.baseEncode(crypto.getRandomValues(new Uint8Array(32)))
+
+interface Issued {
+  readonly token: string
+  readonly record: TokenRecord
+}
+
 /** Generates a token and its stored record. The token string cannot be recovered from the record. */
-export async function newToken (
-  grant: Grant,
-  now: number,
-  expiresAt?: number
-): Promise<{ readonly token: string, readonly record: TokenRecord }> {
+export async function newToken (grant: Grant, now: number, expiresAt?: number): Promise<Issued> {
   const id = hex(crypto.getRandomValues(new Uint8Array(8)))
-  const secret = base64url.baseEncode(crypto.getRandomValues(new Uint8Array(32)))
+  return await withNewSecret({ ...grant, id, createdAt: now, expiresAt })
+}
+
+async function withNewSecret (record: Omit<TokenRecord, 'hash'>): Promise<Issued> {
+  const secret = newSecret()
+  return { token: `pwt_${record.id}_${secret}`, record: { ...record, hash: await hashOf(secret) } }
+}
+
+/**
+ * Replaces the secret of a new token with a login code. The record has the hash of the whole code, which no secret of a
+ * token matches, so that no API of any release accepts the code as a token.
+ */
+export async function asLoginCode ({ record }: Issued): Promise<Issued> {
+  const code = `pwc_${record.id}_${newSecret()}`
   return {
-    token: `pwt_${id}_${secret}`,
-    record: { ...grant, id, hash: await hashOf(secret), createdAt: now, expiresAt }
+    token: code,
+    record: { ...record, hash: await hashOf(code), loginExpiresAt: record.createdAt + loginLifetime }
   }
 }
 
-/** Returns the record of a token that is valid at `now`. Digests are compared in constant time. */
-export async function checkToken (source: TokenSource, text: string, now: number): Promise<TokenRecord | undefined> {
-  const [, id, secret] = form.exec(text) ?? []
-  if (id === undefined || secret === undefined) return undefined
-  const [record, hash] = await Promise.all([source.find(id), hashOf(secret)])
+/** Returns the record of a token (`pwt`) or a login code (`pwc`) that is valid at `now`. Digests are compared in constant time. */
+async function recordOf (source: TokenSource, kind: 'pwt' | 'pwc', text: string, now: number) {
+  const [, prefix, id, secret] = form.exec(text) ?? []
+  if (prefix !== kind || id === undefined || secret === undefined) return undefined
+  const [record, hash] = await Promise.all([source.find(id), hashOf(kind === 'pwt' ? secret : text)])
   const known = record?.hash ?? ''
   let difference = known.length ^ hash.length
   for (let at = 0; at < hash.length; at++) difference |= hash.charCodeAt(at) ^ (known.charCodeAt(at) || 0)
-  return record !== undefined && difference === 0 && (record.expiresAt === undefined || now < record.expiresAt)
-    ? record
-    : undefined
+  const end = Math.min(record?.expiresAt ?? Infinity, record?.loginExpiresAt ?? Infinity)
+  return difference === 0 && now < end ? record : undefined
+}
+
+/** Returns the record of a token that is valid at `now`. */
+export const checkToken = async (source: TokenSource, text: string, now: number): Promise<TokenRecord | undefined> =>
+  await recordOf(source, 'pwt', text, now)
+
+/** Returns the token for a valid login code. Its record must replace `used`. */
+export async function tokenForCode (
+  source: TokenSource,
+  code: string,
+  now: number
+): Promise<Issued & { readonly used: TokenRecord } | undefined> {
+  const used = await recordOf(source, 'pwc', code, now)
+  return used && { ...await withNewSecret({ ...used, loginExpiresAt: undefined }), used }
 }
 
 const recordToJson = (
-  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, requiresEncryption, createdAt, expiresAt, hash }:
-    TokenRecord
+  {
+    id,
+    owner,
+    scopes: allowed,
+    namePrefix,
+    maxPins,
+    maxBytes,
+    requiresEncryption,
+    createdAt,
+    expiresAt,
+    loginExpiresAt,
+    hash
+  }: TokenRecord
 ): JsonObject => ({
   id,
   owner,
@@ -132,6 +176,7 @@ const recordToJson = (
   ...requiresEncryption === true && { requires_encryption: true },
   created_at: formatGoTime(createdAt),
   ...expiresAt === undefined ? {} : { expires_at: formatGoTime(expiresAt) },
+  ...loginExpiresAt === undefined ? {} : { login_expires_at: formatGoTime(loginExpiresAt) },
   hash
 })
 
@@ -154,7 +199,7 @@ function recordFromJson (value: Json): TokenRecord {
   if (requiresEncryption !== undefined && typeof requiresEncryption !== 'boolean') {
     throw new DecodeError('requires_encryption: must be true or false')
   }
-  const expires = token['expires_at']
+  const [expires, loginExpires] = [token['expires_at'], token['login_expires_at']]
   const record = {
     id,
     owner,
@@ -165,7 +210,8 @@ function recordFromJson (value: Json): TokenRecord {
     maxBytes: token['max_bytes'] === undefined ? undefined : asInteger(token['max_bytes'], 'max_bytes'),
     ...requiresEncryption === true && { requiresEncryption },
     createdAt: parseGoTime(asText(token['created_at'], 'created_at')),
-    expiresAt: expires === undefined ? undefined : parseGoTime(asText(expires, 'expires_at'))
+    expiresAt: expires === undefined ? undefined : parseGoTime(asText(expires, 'expires_at')),
+    ...loginExpires !== undefined && { loginExpiresAt: parseGoTime(asText(loginExpires, 'login_expires_at')) }
   }
   const problem = grantProblem(record)
   if (problem !== undefined) throw new DecodeError(`token ${id}: ${problem}`)

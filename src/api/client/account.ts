@@ -26,6 +26,8 @@ export interface Account {
   readonly suspended?: boolean | undefined
   /** True if this token can publish only encrypted versions. */
   readonly requiresEncryption?: boolean | undefined
+  /** True if this token can create links. Servers up to 0.7.0 omit it. */
+  readonly canShare?: boolean | undefined
   /** The uploads to this server since midnight UTC, including failed ones. `resetsAt` is in Unix ms. */
   readonly today: {
     readonly uploads: number,

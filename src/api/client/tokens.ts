@@ -18,15 +18,23 @@ export interface TokenRequest {
   readonly requiresEncryption?: boolean | undefined
   /** The lifetime, such as `12h`. @default the lifetime of the caller's credentials */
   readonly expires?: string | undefined
+  /**
+   * Whether `token` is a login code, which the dashboard exchanges once for an upload token, within seven days. Servers
+   * up to 0.7.0 refuse it.
+   * @default false
+   */
+  readonly login?: boolean | undefined
 }
 
 /** A token without its secret. Times are in Unix ms. */
-export interface TokenInfo extends Omit<TokenRequest, 'expires'> {
+export interface TokenInfo extends Omit<TokenRequest, 'expires' | 'login'> {
   readonly id: string
   readonly namePrefix?: string | undefined
   readonly maxPins?: number | undefined
   readonly createdAt: number
   readonly expiresAt?: number | undefined
+  /** The end of its login code. It is absent without one, or once that is used. */
+  readonly loginExpiresAt?: number | undefined
 }
 
 /** Manages the API tokens of one server. All methods need admin rights. */

@@ -17,6 +17,7 @@ export const accountApi = define({
       maxEntries: optional(integer).about('the maximum number of files and folders in one version'),
       suspended: optional(boolean).about('true if the account can only read and remove its files'),
       requiresEncryption: optional(boolean).about('true if this token can publish only encrypted versions'),
+      canShare: optional(boolean).about('true if this token has the scope share'),
       today: struct({
         uploads: integer,
         maxUploads: integer,

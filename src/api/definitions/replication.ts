@@ -60,6 +60,7 @@ const inventory: Codec<Inventory> = object({
     id: peerId,
     peername: text,
     problem: nullable(choice(['offline', 'unresponsive', 'unverified']).about('why none of its copies count')),
+    removed: optional(boolean).about('true if it was removed or revoked'),
     storage_failed: mark.about('true if it is unresponsive because its storage does not work'),
     steadiness: optional(choice(['new', 'unsteady'])).about('set if it does not count as a steady holder'),
     last_seen: nullable(timeText),

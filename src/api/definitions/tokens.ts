@@ -15,7 +15,8 @@ const token = {
   namePrefix: optional(text),
   maxPins: optional(integer),
   createdAt: time,
-  expiresAt: optional(time)
+  expiresAt: optional(time),
+  loginExpiresAt: optional(time).about('the end of its login code; absent without one, or once that is used')
 }
 
 export const tokensApi = define({
@@ -30,7 +31,11 @@ export const tokensApi = define({
   }),
   tokenCreate: route('POST', '/settings/tokens', ['admin'], {
     needs: 'admin',
-    body: struct({ ...grant, expires: optional(text).about('a Go duration') }),
+    body: struct({
+      ...grant,
+      expires: optional(text).about('a Go duration'),
+      login: optional(boolean).about('for an upload token: return a code for `POST /login` instead of the token')
+    }),
     response: struct({ ...token, token: text }),
     noStore: true
   }).about({
@@ -44,6 +49,14 @@ export const tokensApi = define({
       500: 'failed to write the token file'
     }
   }),
+  login: route('POST', '/login', [], { body: struct({ code: text }), response: struct({ token: text }), noStore: true })
+    .about({
+      summary: 'Exchange a login code for its upload token',
+      description: 'It needs no credentials. A code works once, for seven days.',
+      returns: 'the token',
+      body: 'the code',
+      failures: { 400: 'invalid body', 403: 'the code is invalid, has expired, or was used' }
+    }),
   tokenRevoke: route('DELETE', '/settings/tokens/:id', ['admin'], { needs: 'admin' }).about({
     summary: 'Revoke a scoped API token',
     returns: 'the token is revoked',

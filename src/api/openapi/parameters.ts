@@ -91,6 +91,7 @@ const uploadFlags = {
   'keep-options':
     'an existing pin keeps its holders and the options that are not given, except for the mode. The later expiry applies',
   'keep-name': 'with `keep-options`, use `name` only for a new pin',
+  'keep-copies': 'with `keep-options`, never lower the replication factors of an existing pin',
   'report-existing': 'after the entries, send an `existing` object for each root that was already pinned',
   'preserve-mode': 'store the mode in the field name of each part, as in `file?mode=0644`',
   'preserve-mtime': 'store the time in the field name of each part, as in `file?mtime=1700000000&mtime-nsecs=5`',

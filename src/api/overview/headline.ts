@@ -25,6 +25,12 @@ export interface Headline {
   readonly needsMachine?: boolean
 }
 
+/** Adds a problem that the inventory does not know. The headline then no longer looks good. */
+export const withCaveat = (headline: Headline, short: string): Headline =>
+  headline.tone === 'good'
+    ? { ...headline, tone: 'busy', sentence: `${headline.sentence}, but ${short}`, short }
+    : { ...headline, notes: [...headline.notes, `${short}.`] }
+
 /** `outdated`: the peer has not responded recently, so the last inventory proves nothing. */
 export type Knowledge =
   | { readonly kind: 'loading' | 'unsupported' | 'outdated' }
@@ -54,7 +60,7 @@ function causeOf (
   const [first] = offline
   if (first !== undefined && offline.length === 1) {
     const lastSeen = first.last_seen === null ? undefined : Date.parse(first.last_seen)
-    return offlineText({ name: machineName(first.id, first.peername), lastSeen }, formatTime)
+    return offlineText({ name: machineName(first.id, first.peername), lastSeen, isMember: !first.removed }, formatTime)
   }
   if (offline.length > 0) return `${namesOf(offline)} offline`
   const unresponsive = peers.filter(({ problem }) => problem === 'unresponsive')

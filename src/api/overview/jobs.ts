@@ -1,17 +1,33 @@
 /** Describes the jobs of a cluster, for the dashboard and for `pinswarm status`. */
+import { moment, type TimeFormat } from '../../features/alerts/machines.ts'
 import type { JobView } from '../../features/jobs/views.ts'
+import { type Problem, sentences } from '../../model/problem.ts'
 import { plural } from './format.ts'
-import type { Headline } from './headline.ts'
+import { type Headline, withCaveat } from './headline.ts'
 
-/** Adds the overdue jobs to a headline, which must not look good while there are any. */
+const hasFailed = ({ local }: JobView): boolean => local?.error !== undefined
+
+/** Adds the overdue jobs to a headline, or else the failed ones. */
 export function withJobs (headline: Headline, jobs: readonly JobView[]): Headline {
-  const count = jobs.filter(({ overdue }) => overdue).length
-  if (count === 0) return headline
-  const short = `${plural(count, 'job')} ${count === 1 ? 'is' : 'are'} overdue`
-  return headline.tone === 'good'
-    ? { ...headline, tone: 'busy', sentence: `${headline.sentence}, but ${short}`, short }
-    : { ...headline, notes: [...headline.notes, `${short}.`] }
+  const [overdue, failed] = [jobs.filter((job) => job.overdue).length, jobs.filter(hasFailed).length]
+  if (overdue > 0) return withCaveat(headline, `${plural(overdue, 'job')} ${overdue === 1 ? 'is' : 'are'} overdue`)
+  return failed === 0
+    ? headline
+    : withCaveat(headline, `${plural(failed, 'job')} ${failed === 1 ? 'has' : 'have'} failed`)
 }
+
+/** Describes each job of the contacted server whose last run has failed. */
+export const failedJobs = (jobs: readonly JobView[], formatTime: TimeFormat = moment): readonly Problem[] =>
+  jobs.filter(hasFailed).map((job) => {
+    const { error = '', running, failed_at: failedAt, next_try: nextTry } = job.local ?? {}
+    return {
+      title: `The ${jobTitle(job)} has failed${failedAt === undefined ? '' : ` (${formatTime(failedAt)})`}`,
+      advice: sentences(
+        `Cause: ${error.replace(/\.$/, '')}.`,
+        running === true ? 'It is running again now.' : nextTry !== undefined && `Next try: ${formatTime(nextTry)}.`
+      )
+    }
+  })
 
 /** Sorts the overdue jobs first, so that a shortened list includes them. */
 export const overdueFirst = (jobs: readonly JobView[]): readonly JobView[] =>

@@ -39,6 +39,7 @@ export interface Member {
   readonly isTab: boolean
   readonly state: 'present' | 'awaited' | 'silent'
   readonly lastSeen?: number | undefined
+  readonly portable?: boolean | undefined
 }
 
 export interface Machine extends MachineState {
@@ -49,6 +50,7 @@ export interface Machine extends MachineState {
   readonly isMember: boolean
   /** True for a portable server that is absent within its quiet week. Its state is then `offline`. */
   readonly isAway?: boolean
+  readonly portable?: boolean
   readonly space: Space | undefined
   /** Undefined without an inventory, or if the machine should hold no files. */
   readonly holdings: InventoryPeer | undefined
@@ -106,6 +108,7 @@ export function machinesOf ({ self, members, inventory, spaces }: MachineSources
       isMember: known.has(id) || lastPing !== undefined,
       state: away.has(id) ? 'offline' : stateOf(member, holdings),
       ...away.has(id) && { isAway: true },
+      ...member.portable === true && { portable: true },
       lastSeen: lastPing ?? lastSeen,
       space: isTab ? undefined : spaces.get(id),
       holdings

@@ -32,4 +32,4 @@ export function machinesAre (names: readonly string[]): string {
 export const unsteadyText = (count: number, noun: Noun = 'item'): string =>
   `${
     files(count, 'has', 'have', noun)
-  } no steady holder, and may be unreachable while machines are off. Keep the holders on, or add a machine that stays on for new files. “pinswarm peers ls” names those that are not steady.`
+  } no steady holder: each machine with a copy is new or often offline, so the content may be unreachable at times. Keep those machines on, or add one that stays on for new files. “pinswarm peers ls” names them.`

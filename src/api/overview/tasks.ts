@@ -23,6 +23,8 @@ export interface TaskSources {
   readonly report: ReplicationReport | undefined
   readonly alerts: readonly ActiveAlert[]
   readonly raft?: RaftJson | undefined
+  /** The minimum number of copies that this machine gives new files. */
+  readonly minimumCopies?: number | undefined
   /** If set, only the problems of this machine itself are listed, and the lack of a Raft leader. */
   readonly situation?: Situation | undefined
   /** True in a tab that has joined as a reader. A server's `report` says whether that server is a follower. */
@@ -45,7 +47,7 @@ const lostItems = ({ states, peers }: Inventory): number =>
   )
 
 function factsOf (
-  { machines, inventory, report, alerts, raft, selectorOf, formatTime }: TaskSources,
+  { machines, inventory, report, alerts, raft, minimumCopies, selectorOf, formatTime }: TaskSources,
   noun: Noun
 ): ClusterFacts {
   const behind = new Map<string | undefined, ServerFacts['behind']>([
@@ -63,6 +65,7 @@ function factsOf (
   const facts = {
     servers,
     report,
+    minimumCopies,
     formatTime,
     files: (count: number) => plural(count, noun),
     withoutLeader: raft?.leader === '' ? raftSummary(raft) : undefined

@@ -5,7 +5,7 @@ import type { Names, NameVersion } from '../../content/versions/names.ts'
 import { type AccountComponents, accountOf } from '../../features/publishing/upload-quota.ts'
 import { type InventorySource, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { doubtOf } from '../../features/repair/safety.ts'
-import { isUploadToken } from '../auth/scopes.ts'
+import { hasScope, isUploadToken } from '../auth/scopes.ts'
 import { type Grant, uploadQuota } from '../auth/tokens.ts'
 import { accountApi } from '../definitions/account.ts'
 import { badRequest } from '../errors.ts'
@@ -64,7 +64,8 @@ export const accountRoutes = (components: AccountComponents, inventory: Inventor
   handle(accountApi.account, async ({ request: { signal } }, _, grant) => {
     const quota = uploadQuota(grant)
     const { owner, requiresEncryption } = grant
-    return { owner, requiresEncryption, ...quota, ...await accountOf(components, quota, { signal }) }
+    const canShare = hasScope(grant, 'share') || undefined
+    return { owner, requiresEncryption, canShare, ...quota, ...await accountOf(components, quota, { signal }) }
   }, uploadGrant),
   handle(accountApi.accountFiles, async (context, { name, version }) => {
     // The names of the request's cluster are limited to those of the token.

@@ -63,6 +63,7 @@ export function addOptions (
     shard: flag(query, 'shard'),
     keepOptions: flag(query, 'keep-options') ?? false,
     keepName: flag(query, 'keep-name'),
+    keepCopies: flag(query, 'keep-copies'),
     preserveMode: flag(query, 'preserve-mode'),
     preserveMtime: flag(query, 'preserve-mtime'),
     size: integer(query, 'size', 0, Number.MAX_SAFE_INTEGER) || undefined,

@@ -3,8 +3,8 @@ import type { CID } from 'multiformats/cid'
 import { mapped } from '../../base/async/mapped.ts'
 import { parseDuration } from '../../base/encoding/go/duration.ts'
 import { parseGoTime } from '../../base/encoding/go/time.ts'
-import type { EditResult, Recovery, RemovedSelection, RestoreResult } from '../../model/pin/editing.ts'
-import { pinToJson } from '../../model/pin/pin-json.ts'
+import { removedPinJson, withPinJson } from '../../features/editing/result-json.ts'
+import type { Recovery, RemovedSelection } from '../../model/pin/editing.ts'
 import { editingApi } from '../definitions/editing.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { cidOf, withCidText } from '../json/ids.ts'
@@ -17,11 +17,6 @@ import { slowListing } from './slow-listing.ts'
 const unsupported = (): ApiError => new ApiError(404, 'this machine does not support editing and restoring files')
 const cidsOf = (cids: readonly string[]): readonly CID[] =>
   orBadRequest(() => cids.map((cid) => cidOf(cid, 'cids')), (reason) => reason)
-const withPinJson = <T extends EditResult | RestoreResult>({ cid, pin, ...rest }: T) => ({
-  ...rest,
-  cid: cid.toString(),
-  pin: pin && { ...pinToJson(pin) }
-})
 
 /** Returns the CIDs of the body, or else the selection. Selecting every pin takes `all=true`. */
 function targetOf<T extends object> (
@@ -64,7 +59,7 @@ export const editingRoutes: readonly RestRoute[] = [
     const { cluster, request: { signal } } = context
     if (cluster.removedPins === undefined) throw unsupported()
     const pins = cluster.removedPins({ ...removedSelection(context, since), signal })
-    return mapped(pins, ({ pin, removedAt }) => ({ ...pinToJson(pin), removed_at: removedAt }))
+    return mapped(pins, removedPinJson)
   }),
   handle(editingApi.pinRestore, (context, input) => {
     const { cluster, request: { signal } } = context

@@ -60,11 +60,11 @@ async function inputOf (route: Definition, { request, query, param }: RouteConte
  * `serviceOf` returns the service that is passed to the handler. It runs before the request is validated, so it can
  * report that the peer lacks a feature even if the request is invalid.
  */
-export const handle = <D extends Registered, Service = undefined>(
+export const handle = <D extends Definition & { readonly name: string }, Service = undefined>(
   route: D,
   handler: (context: RouteContext, input: Input<D>, service: Service) => NoInfer<Output<D>>,
   serviceOf?: (context: RouteContext) => Service | Promise<Service>
-): RestRoute => [route.method, route.path, async (context) => {
+): RestRoute<D['name']> => [route.method, route.path, async (context) => {
   const service = await serviceOf?.(context) as Service
   const result: unknown = await handler(context, await inputOf(route, context) as Input<D>, service)
   if (result instanceof ApiResponse) return result

@@ -65,10 +65,10 @@ export interface RouteContext extends RequestParts {
   readonly openApi: (() => JsonObject) | undefined
 }
 /** A REST route and the name of its operation in `/openapi.json`. */
-export type RestRoute = readonly [
+export type RestRoute<Name = OperationName> = readonly [
   method: Route<RouteContext>[0],
   path: string,
   handler: Route<RouteContext>[2],
-  operation: OperationName
+  operation: Name
 ]
 export type Handler = Route<RouteContext>[2]

@@ -7,10 +7,10 @@ import { errorCodeOf } from '../../base/error-codes.ts'
 import type { Settings } from '../../config/settings/types.ts'
 import { isUploadToken, scopes } from '../auth/scopes.ts'
 import type { TokenRecord } from '../auth/tokens.ts'
-import { grantProblem, newToken } from '../auth/tokens.ts'
+import { asLoginCode, grantProblem, newToken } from '../auth/tokens.ts'
 import { settingsApi } from '../definitions/settings.ts'
 import { tokensApi } from '../definitions/tokens.ts'
-import { ApiError, badRequest, orBadRequest } from '../errors.ts'
+import { ApiError, badRequest, forbidden, orBadRequest } from '../errors.ts'
 import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, jsonType } from '../http/response.ts'
 import { handle } from './handle.ts'
@@ -31,6 +31,8 @@ export interface SettingsHost {
    */
   readonly whyNoUploadTokens: (requiresLogin: boolean) => string | undefined
   readonly addToken: (record: TokenRecord) => Promise<void>
+  /** Returns the token for a login code, or undefined if the code is not valid at `now`. A code works only once. */
+  readonly redeemLoginCode: (code: string, now: number) => Promise<string | undefined>
   /** Returns false if there is no such token. */
   readonly revokeToken: (id: string) => Promise<boolean>
 }
@@ -76,18 +78,30 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
       })
     }),
     handle(tokensApi.tokens, async () => await host.tokens()),
-    handle(tokensApi.tokenCreate, async ({ clock, isAuthenticated, rights }, { body: { expires, ...wanted } }) => {
-      const grant = { ...wanted, scopes: [...new Set(wanted.scopes)] }
-      const problem = grant.scopes.length === 0 ? `scopes: choose from ${scopes.join(', ')}` : grantProblem(grant)
-      if (problem !== undefined) throw badRequest(problem)
-      const unsafe = isUploadToken(grant) ? host.whyNoUploadTokens(isAuthenticated) : undefined
-      if (unsafe !== undefined) throw new ApiError(409, unsafe)
-      const now = clock.now()
-      // A token must not outlive the token that created it.
-      const end = Math.min(expires === undefined ? Infinity : now + lifeOf(expires), rights.expiresAt ?? Infinity)
-      const { token, record } = await newToken(grant, now, end === Infinity ? undefined : end)
-      await host.addToken(record)
-      return { ...record, token }
+    handle(
+      tokensApi.tokenCreate,
+      async ({ clock, isAuthenticated, rights }, { body: { expires, login, ...wanted } }) => {
+        const grant = { ...wanted, scopes: [...new Set(wanted.scopes)] }
+        const problem = grant.scopes.length === 0 ? `scopes: choose from ${scopes.join(', ')}` : grantProblem(grant)
+        if (problem !== undefined) throw badRequest(problem)
+        if (login === true && !isUploadToken(grant)) throw badRequest('only an upload token can have a login code')
+        const unsafe = isUploadToken(grant) ? host.whyNoUploadTokens(isAuthenticated) : undefined
+        if (unsafe !== undefined) throw new ApiError(409, unsafe)
+        const now = clock.now()
+        // A token must not outlive the token that created it.
+        const end = Math.min(expires === undefined ? Infinity : now + lifeOf(expires), rights.expiresAt ?? Infinity)
+        const issued = await newToken(grant, now, end === Infinity ? undefined : end)
+        const { token, record } = login === true ? await asLoginCode(issued) : issued
+        await host.addToken(record)
+        return { ...record, token }
+      }
+    ),
+    handle(tokensApi.login, async ({ clock }, { body: { code } }) => {
+      const token = await host.redeemLoginCode(code, clock.now())
+      if (token === undefined) {
+        throw forbidden('this login link was used already, or is no longer valid. Ask for a new one')
+      }
+      return { token }
     }),
     handle(tokensApi.tokenRevoke, async (_, { id }) => {
       if (!await host.revokeToken(id)) throw new ApiError(404, 'token not found')

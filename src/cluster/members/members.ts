@@ -241,6 +241,8 @@ export class Members {
   async #miss (key: string, member: KnownMember, options: AbortOptions): Promise<void> {
     const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#components
     if ((has?.(self) === true && !has(member.id)) || this.#isRefused(member.id)) {
+      // Pins are still allocated to a revoked holder, so reports need its name.
+      if (member.isHolder && this.#isRefused(member.id)) return this.#table.remove(key, member)
       this.#components.transport.forget?.(member.id)
       return this.#table.drop(key, member)
     }

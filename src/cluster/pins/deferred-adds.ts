@@ -3,7 +3,7 @@
  * any peer that may not write a saved share mark again. They are durable and listed, but stay outside the shared history, where
  * they could replace a pin that the peer does not know, or undo an unshare.
  *
- * /deferred-adds<key>  msgpack: the requested pin, the listed pin, and whether an existing name is kept
+ * /deferred-adds<key>  msgpack: the requested pin, the listed pin, and what an existing pin keeps
  */
 import type { CID } from 'multiformats/cid'
 import { replacing } from '../../base/collections/override-methods.ts'
@@ -22,19 +22,20 @@ import { OverlaidPinset } from '../../pinset/reader/overlaid-pinset.ts'
 export interface DeferredAdd {
   readonly requested: Pin
   readonly keepName: boolean
+  readonly keepCopies: boolean
 }
 
-interface StoredAdd {
+interface StoredAdd extends Omit<DeferredAdd, 'requested'> {
   readonly requested: Uint8Array
   readonly listed: Uint8Array
-  readonly keepName: boolean
 }
 
 const prefix = '/deferred-adds'
 const schema = struct<StoredAdd>('deferred add', {
   requested: ['r', bytes],
   listed: ['l', bytes],
-  keepName: ['k', bool]
+  keepName: ['k', bool],
+  keepCopies: ['c', bool]
 })
 /** The root of sharded content is committed after its parts. */
 const commitOrder: ReadonlyArray<Pin['type']> = ['clusterdag-pin', 'meta-pin']
@@ -44,6 +45,8 @@ export class DeferredAdds {
   readonly shared: Consensus
   /** The consensus whose pinset includes them. A write to a CID replaces its deferred add. */
   readonly consensus: Consensus
+  /** Why the last attempt to commit an add has failed. */
+  readonly failures = new WeakMap<DeferredAdd, unknown>()
   readonly #store: Store
   readonly #hooks: PinsetHooks
   readonly #pinset: OverlaidPinset
@@ -112,7 +115,7 @@ export class DeferredAdds {
   /** Stores an add. `listed` is the pin that readers see until the add is committed. */
   async add (add: DeferredAdd, listed: Pin, { signal }: AbortOptions): Promise<void> {
     const key = cidKey(listed.cid)
-    const stored = { requested: encodePin(add.requested), listed: encodePin(listed), keepName: add.keepName }
+    const stored = { ...add, requested: encodePin(add.requested), listed: encodePin(listed) }
     await this.#store.batch([{ type: 'put', key: prefix + key, value: encode(schema, stored) }], { signal, sync: true })
     this.#adds.set(key, add)
     this.#pinset.entries.set(key, stored.listed)
@@ -152,8 +155,8 @@ export class DeferredAdds {
     for await (const chunk of this.#store.entries(prefixRange(`${prefix}/`))) {
       for (const [name, value] of chunk) {
         try {
-          const { requested, listed, keepName } = decode(schema, value)
-          this.#adds.set(name.slice(prefix.length), { requested: decodePin(requested), keepName })
+          const { requested, listed, ...keep } = decode(schema, value)
+          this.#adds.set(name.slice(prefix.length), { requested: decodePin(requested), ...keep })
           this.#pinset.entries.set(name.slice(prefix.length), listed)
         } catch (error) {
           log.error(`the record of an offline add is corrupt, so add that file again: ${name}:`, errorText(error))

@@ -21,7 +21,8 @@ const isDue = ({ options, freshness, deferred }: Components, { requested }: Defe
   (options.lightPeer === undefined || freshness.knowsHeads)
   && !(deferred.inheritsMark(requested.cid) && ['no', 'wait'].includes(freshness.decide('expose')))
 
-async function commitAll (components: Components, abort: AbortOptions): Promise<void> {
+/** Without `isRetry`, a failure is only logged, because the metrics of a server that has just connected may be missing. */
+async function commitAll (components: Components, isRetry: boolean, abort: AbortOptions): Promise<void> {
   const { lookup, deferred, pipeline, acceptance, log } = components
   for (const { requested: { cid } } of deferred.all()) {
     // Read the add again, because it may have been removed or repeated meanwhile.
@@ -31,9 +32,10 @@ async function commitAll (components: Components, abort: AbortOptions): Promise<
     if (deferred.inheritsMark(cid) && await lookup.objectionToExposure(abort) !== undefined) continue
     try {
       await acceptance.require(abort)
-      await pipeline.submit(add.requested, { ...abort, keep: { keepName: add.keepName } })
+      await pipeline.submit(add.requested, { ...abort, keep: { keepName: add.keepName, keepCopies: add.keepCopies } })
     } catch (error) {
       abort.signal?.throwIfAborted()
+      if (isRetry) deferred.failures.set(add, error)
       log.warn(`failed to share the offline add of ${cid.toString()} with the cluster:`, errorText(error))
       // A current peer would have refused this add too, or its pin has expired.
       if (errorCodeOf(error) === 'invalid_pin') await deferred.drop(cid)
@@ -54,9 +56,10 @@ export function deferredCommits (components: Components): Startable {
       unlisten = freshness.onChange(() => !deferred.isEmpty && stateOf() !== tried && sleeper.wake())
       tasks.spawn('committing offline adds', async (abort) => {
         while (!abort.signal.aborted) {
+          const isRetry = tried === stateOf()
           tried = stateOf()
           if (deferred.all().some((add) => isDue(components, add))) {
-            await freshness.whileMerging(async () => await commitAll(components, abort))
+            await freshness.whileMerging(async () => await commitAll(components, isRetry, abort))
           }
           if (stateOf() === tried) await sleeper.sleep(retryDelay, abort.signal)
         }

@@ -133,7 +133,9 @@ export class PinPipeline {
     const earlier = keep && deferred?.get(pin.cid)
     return {
       requested: keep && earlier ? mergedPin(pin, earlier.requested, keep) : pin,
-      keep: keep && earlier ? { ...keep, keepName: earlier.keepName && keep.keepName } : keep,
+      keep: keep && earlier
+        ? { ...keep, keepName: earlier.keepName && keep.keepName, keepCopies: earlier.keepCopies && keep.keepCopies }
+        : keep,
       origin: delivery !== undefined ? 'upload' : earlier === undefined ? 'cid' : 'resumed',
       delivery,
       canDefer: keep !== undefined && deferred !== undefined,
@@ -182,7 +184,8 @@ export class PinPipeline {
     const pin = { ...this.#tab.listed(submission, this.#withKeptHolders(submission, valid)), timestamp: clock.now() }
     // The restrictions of a token are not stored, so the options that they have left take the place of the request.
     const allowed = keep?.restrict === undefined ? requested : { ...merged, metadata: unshared(merged.metadata) }
-    await deferred?.add({ requested: allowed, keepName: keep?.keepName === true }, pin, abort)
+    const { keepName = false, keepCopies = false } = keep ?? {}
+    await deferred?.add({ requested: allowed, keepName, keepCopies }, pin, abort)
     return pin
   }
 

@@ -34,6 +34,9 @@ const concurrentParts = 16
 
 const among = (peers: readonly PeerId[]) => (peer: PeerId): boolean => peers.some((each) => each.equals(peer))
 
+/** The factor -1 means every peer. */
+const higherFactor = (one: number, other: number): number => Math.min(one, other) < 0 ? -1 : Math.max(one, other)
+
 /** Returns the distinct peers, in the order of their first occurrence. */
 export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] => [
   ...new Map(lists.flat().map((peer) => [peer.toString(), peer])).values()
@@ -43,7 +46,7 @@ export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly Peer
  * Returns the pin to store when content is added again. Options that the request omits come from the existing pin, and
  * the later expiry applies. Sharded content stays sharded.
  */
-export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }: KeepOptions): Pin {
+export function mergedPin (requested: Pin, existing: Pin, { keepName, keepCopies, restrict }: KeepOptions): Pin {
   const expireAt = laterExpiry(requested.expireAt, existing.expireAt)
   // A shard or cluster DAG may also belong to other content, so it keeps most of its existing options here.
   // `updateParts` sets its other options once the root is known.
@@ -54,7 +57,12 @@ export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }
     return { ...existing, type, expireAt, allocations, userAllocations, replicationFactorMin, replicationFactorMax }
   }
   const base = existing.type === 'meta-pin' && requested.type === 'pin' ? existing : requested
-  const pin = { ...base, ...keptOptions(requested, existing, keepName), expireAt }
+  const merged = { ...base, ...keptOptions(requested, existing, keepName), expireAt }
+  const pin = keepCopies !== true ? merged : {
+    ...merged,
+    replicationFactorMin: higherFactor(merged.replicationFactorMin, existing.replicationFactorMin),
+    replicationFactorMax: higherFactor(merged.replicationFactorMax, existing.replicationFactorMax)
+  }
   return restrict?.(pin, existing) ?? pin
 }
 

@@ -3,7 +3,7 @@ import type { JsonObject as RequestJson } from '../../base/encoding/go/json.ts'
 import { printable } from '../../base/encoding/printable.ts'
 import { InvalidValueError } from '../../base/errors.ts'
 import { rateRule, readRate } from '../../base/input/rate.ts'
-import { lacksUnit, readSize } from '../../base/input/size.ts'
+import { lacksUnit, readSize, sizeProblem } from '../../base/input/size.ts'
 import type { Config } from '../config.ts'
 import { withSection } from '../document.ts'
 import type { Json, JsonObject } from '../json.ts'
@@ -59,7 +59,7 @@ function stored (name: SettingName, value: unknown): Json | undefined {
       const bytes = typeof value === 'string' && !lacksUnit(value) ? readSize(value) : value
       return typeof bytes === 'number' && Number.isSafeInteger(bytes) && bytes >= minStorage
         ? sizeKind.encode(bytes)
-        : invalid('must be a size of at least 1MB, such as 500GB')
+        : invalid((typeof value === 'string' && sizeProblem(value)) || 'must be a size of at least 1MB, such as 500GB')
     }
     case 'replication_factor_min':
     case 'replication_factor_max':
@@ -68,7 +68,7 @@ function stored (name: SettingName, value: unknown): Json | undefined {
         : invalid('must be -1 (everywhere) or a whole number of at least 1')
     case 'upload_limit':
     case 'download_limit': {
-      const rate = readRate(value) ?? invalid(rateRule)
+      const rate = readRate(value) ?? invalid(rateRule(value))
       return rate === 0 ? undefined : rateKind.encode(rate)
     }
     case 'repair':

@@ -24,6 +24,8 @@ export interface KeepOptions {
    * @default false
    */
   readonly keepName?: boolean | undefined
+  /** If true, the replication factors of an existing pin are never lowered. @default false */
+  readonly keepCopies?: boolean | undefined
   /** Adjusts the merged pin before it is committed, or throws to refuse the change. */
   readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
 }

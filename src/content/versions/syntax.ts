@@ -1,7 +1,7 @@
 /** Validates and normalizes names, and defines how their pins are labeled. */
 import { InvalidValueError } from '../../base/errors.ts'
 
-export { recordKey, versionPrefix, writerKey } from '../../model/pin/versions.ts'
+export { recordKey, versionPrefix, withoutVersionPrefix, writerKey } from '../../model/pin/versions.ts'
 
 /** The name of a website is this prefix, followed by its host. */
 export const sitePrefix = 'site:'

@@ -42,7 +42,10 @@ export function moment (time: number): string {
 /** Formats a Unix time in ms. */
 export type TimeFormat = (time: number) => string
 
-export const offlineText = (
-  { name, lastSeen }: Pick<MachineState, 'name' | 'lastSeen'>,
+export function offlineText (
+  { name, lastSeen, isMember = true }: Pick<MachineState, 'name' | 'lastSeen'> & { readonly isMember?: boolean },
   formatTime: TimeFormat = moment
-): string => lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${formatTime(lastSeen)}`
+): string {
+  if (!isMember) return `${name} is no longer in the cluster`
+  return lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${formatTime(lastSeen)}`
+}

@@ -114,9 +114,11 @@ export class ProblemFinder {
   }
 
   async survey (options: AbortOptions): Promise<Survey> {
-    const { self, members, absences, options: { followerMode } } = this.#components
-    // A follower cannot fix other peers or the pinset, so it watches only itself.
-    const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
+    const { self, members, absences, consensus: { trust }, options: { followerMode } } = this.#components
+    const isRevoked = trust.policy?.refusesSelf === true
+    // A follower cannot fix other peers or the pinset, and a revoked server cannot see them.
+    const watchesOnlySelf = followerMode || isRevoked
+    const servers = members().filter(({ id, kind }) => watchesOnlySelf ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
     for (const [id, { name, state }] of byId) if (state === 'silent') this.#offlineNames.set(id, name)
     const announced = this.#announcedSpace(byId)
@@ -130,7 +132,7 @@ export class ProblemFinder {
     const facts = { servers: states, files: items }
     const failures = findingsOf(facts).filter(({ name }) => failureNames.includes(name))
     const absent = states.filter(({ isExcused, state }) => isExcused === true && state === 'offline')
-    const report = followerMode ? undefined : await raceSignal(this.#report(failures, absent), options.signal)
+    const report = watchesOnlySelf ? undefined : await raceSignal(this.#report(failures, absent), options.signal)
     // Old versions stay until all holders have confirmed the new one, so an absence blocks retention.
     const isExpected = (name: AlertName): boolean => name === 'retention' && absences?.isRecent === true
     return {
@@ -139,6 +141,7 @@ export class ProblemFinder {
         ...(await this.#local(options)).filter(({ name }) => !isExpected(name))
       ],
       resolution: ({ name, peer }) => {
+        if (isRevoked && peer !== self.toString()) return undefined
         if (isExpected(name) || (peer === undefined && report !== undefined && isOutdated(report))) return undefined
         if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
         if (peer === undefined) {

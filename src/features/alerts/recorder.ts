@@ -51,10 +51,11 @@ type Direction = 'pinned' | 'unpinned'
 
 const directionOf = (change: Change): Direction => pinChanges[change][0] === 'pins:removed' ? 'unpinned' : 'pinned'
 
-/** A number of pins, with the names of the first few and the CID of the first. */
+/** A number of pins, with the CID of the first. */
 interface Pins {
   count: number
-  names: readonly string[]
+  /** The first few pin names, each with the number of its pins. */
+  readonly names: Map<string, number>
   cid?: string | undefined
 }
 
@@ -77,7 +78,7 @@ const maxDelay = 600_000
 /** The number of pins whose last change is remembered, so that a change that undoes it can be listed after it. */
 const maxRemembered = 1000
 
-const noPins = (): Pins => ({ count: 0, names: [] })
+const noPins = (): Pins => ({ count: 0, names: new Map() })
 /** The changes that have no entry yet. An `old` pin has either arrived late, or been given other holders by repair. */
 const nothingNoted = () => ({
   recent: noPins(),
@@ -87,11 +88,23 @@ const nothingNoted = () => ({
   removedEarlier: noPins()
 })
 
-function titleOf (pin: Pin): string {
-  const isVersion = pin.name.startsWith(versionPrefix)
-  const name = isVersion ? pin.name.slice(versionPrefix.length) : pin.name
-  return `${isVersion ? 'a version of ' : ''}“${name.slice(0, 80).toWellFormed()}${name.length > 80 ? '…' : ''}”`
+function addName ({ names }: Pins, name: string, count = 1): void {
+  if (names.has(name) || names.size < maxNamed) names.set(name, (names.get(name) ?? 0) + count)
 }
+
+/** Returns a list such as `3 versions of “Trip”, “notes.txt” and 2 more`. */
+function pinsText ({ count, names }: Pins): string {
+  let unnamed = count
+  const titles = Array.from(names, ([pinName, number]) => {
+    const isVersion = pinName.startsWith(versionPrefix)
+    const name = isVersion ? pinName.slice(versionPrefix.length) : pinName
+    const title = `“${name.slice(0, 80).toWellFormed()}${name.length > 80 ? '…' : ''}”`
+    unnamed -= isVersion ? number : 1
+    return isVersion ? `${number === 1 ? 'a version' : plural(number, 'version')} of ${title}` : title
+  })
+  return titles.length === 0 ? plural(count, 'item') : listText(titles, titles.length + unnamed)
+}
+
 /** Matches the parts of sharded content, and the self-referencing pin that makes Go peers announce their heads. */
 const isInternal = (pin: Pin | undefined): boolean =>
   pin?.type === 'shard-pin' || pin?.type === 'clusterdag-pin' || pin?.reference?.equals(pin.cid) === true
@@ -130,9 +143,7 @@ export class Recorder implements Startable {
       if ((this.#directions.get(key) ?? direction) !== direction) this.#reversal = direction
       this.#directions.set(key, direction)
       if (pins.count++ === 0) pins.cid = cid.toString()
-      if (pins.names.length < maxNamed && pin !== undefined && pin.name !== '') {
-        pins.names = [...pins.names, titleOf(pin)]
-      }
+      if (pin !== undefined && pin.name !== '') addName(pins, pin.name)
     }
     return {
       pinned: (pin) => {
@@ -239,7 +250,7 @@ export class Recorder implements Startable {
     let growth = Math.max(0, this.#components.cluster().pinCount() - this.#expected)
     for (const [pins, change] of [[recent, 'added'], [old, 'pinnedEarlier']] as const) {
       const added = Math.min(pins.count, growth)
-      const share = (count: number): Pins => count === pins.count ? pins : { count, names: [] }
+      const share = (count: number): Pins => count === pins.count ? pins : { count, names: new Map() }
       this.#record(change, share(added))
       this.#record('changed', share(pins.count - added))
       growth -= added
@@ -258,13 +269,11 @@ export class Recorder implements Startable {
         && timeSince(clock, Date.parse(found.entry.time)) <= maxMergeTime
       ? found
       : undefined
-    const pins: Pins = last === undefined ? more : {
-      count: last.pins.count + more.count,
-      names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNamed)
-    }
-    const { count, names, cid } = pins
+    const pins: Pins = last === undefined ? more : { count: last.pins.count + more.count, names: last.pins.names }
+    if (last !== undefined) { for (const [name, count] of more.names) addName(pins, name, count) }
+    const { count, cid } = pins
     const [kind, describe] = pinChanges[change]
-    const text = describe(names.length === 0 ? plural(count, 'item') : listText(names, count), count)
+    const text = describe(pinsText(pins), count)
     const entry = this.history.add({ kind, text, count, cid: count === 1 ? cid : undefined }, last?.entry)
     this.#merged.set(change, { entry, pins, at: clock.now() })
   }
@@ -277,6 +286,8 @@ export class Recorder implements Startable {
     const before = this.#names.get(peer)
     if (state === 'gone') {
       this.#names.delete(peer)
+      // The change of the member list has its own entry.
+      if (this.#components.cluster().context?.consensus.trust.policy?.refuses(member.id) === true) return
       return this.#recordMembership('left', peer, shown)
     }
     if (name === '' || name === before) return

@@ -85,7 +85,7 @@ const offline = eachServer('offline', 'task', (server, files, formatTime) => {
         } no copy on any reachable machine. If it is gone for good, add that content again, or restore it from a backup.`
         : server.isMember
         ? 'Start it again, or replace it if it is gone for good.'
-        : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
+        : 'Some of its copies have not been replaced yet.',
       server.repairStart,
       server.isPortable === true && 'It is portable, but has not been seen with all its files in the last week.',
       server.isPortable === false && 'If it is a laptop, run "pinswarm settings set portable=on" on it.'

@@ -20,6 +20,7 @@ import { setPins } from './pin-set.ts'
 import { recovery } from './recovery.ts'
 import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
+import { removedPinJson, withPinJson } from './result-json.ts'
 import { localContent } from './stored-content.ts'
 import { unpinJournal } from './unpin-journal.ts'
 import { completeUnshare } from './unshare.ts'
@@ -90,6 +91,18 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),
+      'Removals.List': async function* (limits, { signal }) {
+        for await (const limit of limits) {
+          for await (const each of removedPins(components, { limit, signal })) {
+            yield JSON.stringify(removedPinJson(each))
+          }
+        }
+      },
+      'Removals.Restore': async function* (lists, { signal }) {
+        for await (const cids of lists) {
+          for await (const each of restorePins(components, cids, { signal })) yield JSON.stringify(withPinJson(each))
+        }
+      },
       'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
       'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
       'IPFSConnector.SpaceWithout': async (cids, call) => await connector.spaceWithout(cids, call),

@@ -34,6 +34,10 @@ export interface JobStatus extends JobSummary {
   readonly uptimeSinceSuccess: number
   /** Why the last run failed. Undefined if it succeeded. */
   readonly lastError?: string | undefined
+  /** When that run ended, as Unix time in ms. Undefined if the server has restarted since. */
+  readonly failedAt?: number | undefined
+  /** The earliest time of the next run after a failure. Undefined if the job cannot run. */
+  readonly nextTry?: number | undefined
   readonly isRunning: boolean
   /** The files that the last successful run has left out, oldest first. Undefined if there are none. */
   readonly leftOut?: readonly LeftOutFile[] | undefined

@@ -9,6 +9,7 @@ import {
   optional,
   peerId,
   text,
+  time,
   timeText
 } from '../../base/encoding/json-codec.ts'
 import { jobKinds } from './types.ts'
@@ -28,6 +29,8 @@ export const jobJson = object({
     at: optional(text).about("the time of the runs in the server's time zone, such as 03:00"),
     running: boolean,
     error: optional(text).about('why the last run failed'),
+    failed_at: optional(time).about('when that run ended; absent after a restart'),
+    next_try: optional(time).about('the earliest time of the next run after a failure'),
     left_out: optional(listOf(text)).about('the files that the last successful run has left out; at most 100')
   })).about('set only for the jobs of the contacted server')
 })

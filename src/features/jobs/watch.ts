@@ -100,6 +100,8 @@ export class JobWatch implements Startable {
           at: job.at,
           running: job.isRunning,
           error: job.lastError,
+          failed_at: job.failedAt,
+          next_try: job.nextTry,
           left_out: job.leftOut?.map(({ path }) => path)
         }
       })),

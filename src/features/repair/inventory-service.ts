@@ -122,6 +122,7 @@ export class InventoryService {
           peername: name,
           problem: survey.view.problemOf(id),
           ...survey.view.peers.get(id)?.storageFailed === true && { storage_failed: true },
+          ...membership.removedName(id) !== undefined && { removed: true },
           ...steadiness !== 'steady' && { steadiness },
           last_seen: lastSeen === undefined ? null : formatTime(lastSeen),
           ...held

@@ -22,3 +22,7 @@ export const belongsToName = ({ name }: { readonly name: string }): boolean => n
 
 /** Versions of a name that were removed within this many ms of each other count as one removal. */
 export const sameRemoval = 10_000
+
+/** Returns the name of a pin as users know it. That of a version is the published name. */
+export const withoutVersionPrefix = (pinName: string): string =>
+  pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName

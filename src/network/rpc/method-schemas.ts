@@ -97,6 +97,9 @@ const drainRecords = list(
 )
 
 export const maxJobRecords = 100
+/** The maximum number of CIDs in one argument of `Removals.Restore`. */
+export const maxRestoredPins = 1000
+
 const jobRecords = list(
   struct<JobRecord>('JobRecord', {
     kind: ['k', str],
@@ -235,6 +238,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Names.Publish': method('stream', publishPart, publishReply, { maxArgument: 8 * mib }),
   'Names.Remove': method('unary', list(str, 2), list(str)),
   'Names.Unshare': method('unary', str, list(str)),
+  'Removals.List': method('stream', int, str),
+  'Removals.Restore': method('stream', list(cid, maxRestoredPins), str, { maxArgument: 256 * kib }),
   'Sharing.Ready': method('unary', str, str),
   'Sharing.Links': method('stream', str, str),
   'Sharing.Create': method('unary', sharingMessage, str, { maxArgument: 256 * kib }),

@@ -268,6 +268,10 @@ export interface RpcMethods {
   'Names.Remove': Unary<readonly string[], readonly string[]>
   /** Stops sharing a name. Returns, as JSON, the versions that were shared until now. */
   'Names.Unshare': Unary<string, readonly string[]>
+  /** pinswarm servers since 0.8.0: takes a limit, and lists that many of the latest removed pins as JSON. */
+  'Removals.List': Stream<number, string>
+  /** Restores removed pins, and sends each result as JSON. */
+  'Removals.Restore': Stream<readonly CID[], string>
   /**
    * Takes the host name under which the caller reaches the callee, and returns the JSON of `GET /sharing`. Fails unless
    * the callee can share for the caller now. Only pinswarm servers support the `Sharing` methods.
@@ -410,6 +414,8 @@ export const rpcPolicy = {
   'Names.Publish': 'trusted',
   'Names.Remove': 'trusted',
   'Names.Unshare': 'trusted',
+  'Removals.List': 'trusted',
+  'Removals.Restore': 'trusted',
   'Sharing.Ready': 'trusted',
   'Sharing.Links': 'trusted',
   'Sharing.Create': 'trusted',

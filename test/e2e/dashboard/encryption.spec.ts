@@ -1,6 +1,5 @@
 /** Browser tests of encrypted names, of the note on who can read plaintext, and of the list of customers. */
 import type { Page } from '@playwright/test'
-import { readFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { createNameCipher, decryptionWith, encryptionTo, generateKey } from '../../../src/age.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
@@ -11,6 +10,7 @@ import { startPayer } from '../../src/features/rewards/processes.ts'
 import {
   answer,
   click,
+  download,
   drop,
   entriesOf,
   errorsOf,
@@ -38,11 +38,6 @@ const folderOf = (given: Readonly<Record<string, string>>) =>
     kind: 'folder',
     entries: Object.entries(given).map(([path, text]) => ({ kind: 'file', path, content: new Blob([text]) } as const))
   }) as const
-
-async function download (page: Page, button: string): Promise<Buffer> {
-  const [saved] = await Promise.all([page.waitForEvent('download'), click(page, button)])
-  return await readFile(await saved.path())
-}
 
 /** Reads the files of an uncompressed archive by its central directory, and checks their checksums. */
 function unzip (zip: Buffer): Record<string, string> {
@@ -158,14 +153,14 @@ for (const mode of ['server', 'tab']) {
       const keyFile = textFile('key.txt', `# public key: ${own.recipient}\r\n${own.identity}\r\n`)
       await page.getByLabel('Key file').setInputFiles([keyFile])
       await expect(page.getByRole('region', { name: 'Text of' })).toHaveText(files['a.txt'])
-      expect(String(await download(page, 'Download'))).toBe(files['a.txt'])
+      expect(String((await download(page, 'Download')).bytes)).toBe(files['a.txt'])
       await open('diary')
       await expect(page.getByRole('list', { name: 'Images' }).locator('img')).toHaveJSProperty('naturalWidth', 9)
-      expect(unzip(await download(page, 'Download as ZIP'))).toEqual(files)
+      expect(unzip((await download(page, 'Download as ZIP')).bytes)).toEqual(files)
       await page.getByLabel('Select large.txt').check()
-      expect(String(await download(page, 'Download'))).toBe(files['large.txt'])
+      expect(String((await download(page, 'Download')).bytes)).toBe(files['large.txt'])
       await page.getByLabel('Select sub').check()
-      expect(Object.keys(unzip(await download(page, 'Download')))).toEqual(['large.txt', 'sub/b.txt'])
+      expect(Object.keys(unzip((await download(page, 'Download')).bytes))).toEqual(['large.txt', 'sub/b.txt'])
       await open('page.html')
       const [popup] = await Promise.all([page.context().waitForEvent('page'), open('Open')])
       await expect(popup.locator('body')).toHaveText(files['page.html'])
@@ -294,7 +289,10 @@ test('reads and edits hidden file names, and reveals none of them', async ({ pag
     ])
     await answer(page, 'already has referral.txt', 'Keep both')
     await expect(entriesOf(page)).toHaveText(['biopsy.txt', 'referral.txt'])
-    expect(unzip(await download(page, 'Download as ZIP'))).toEqual({ 'biopsy.txt': 'three', 'referral.txt': 'one' })
+    expect(unzip((await download(page, 'Download as ZIP')).bytes)).toEqual({
+      'biopsy.txt': 'three',
+      'referral.txt': 'one'
+    })
     await open('biopsy.txt')
     await click(page, 'Rename or move…')
     await dialog.getByLabel('Name').fill('relapse.txt')
@@ -370,9 +368,9 @@ test('says who can read plaintext in a community, and lists the usage of its cus
     await expect(note).toBeVisible()
     await goTo(page, 'Settings')
     await expect(page.getByRole('table', { name: 'Customers' }).getByRole('row').nth(1).getByRole('cell'))
-      .toHaveText(['bea', '2', '2', '1.1 MB', '5.0 MB'])
+      .toHaveText(['bea', '2', '2', '1.1 MB', '5.0 MB', ''])
     await expect(page.getByRole('row', { name: 'cem' })).toContainText('2.0 GB')
-    const csv = String(await download(page, 'Export byte-days as CSV'))
+    const csv = String((await download(page, 'Export byte-days as CSV')).bytes)
     expect(await admin.json.request('GET', '/customers/usage')).toMatchObject({ text: csv })
     await expect(page.getByText(/\.csv covers \d+ days?/)).toBeVisible()
     await expectFits(page)

@@ -1,13 +1,11 @@
 /** Browser tests of editable folders: creating, sorting, selecting, and merging the work of several people. */
-import type { Locator, Page } from '@playwright/test'
-import { readFile } from 'node:fs/promises'
-import { ClusterClient } from '../../../src/api/client.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
-import type { PeerProcess } from '../../processes.ts'
 import { versionPin } from '../../src/content/versions/versions.ts'
 import {
   answer,
+  checkbox,
   click,
+  download,
   drop,
   entriesOf,
   errorsOf,
@@ -18,47 +16,8 @@ import {
   rowOf,
   textFile
 } from '../support/dashboard.ts'
+import { apiOf, uploadOf } from '../support/family-folder.ts'
 import { expect, test } from '../support/fixtures.ts'
-
-type Files = Readonly<Record<string, string>>
-
-const uploadOf = (files: Files) =>
-  Object.entries(files).map(([path, text]) => ({ kind: 'file', path, content: new Blob([text]) } as const))
-
-function apiOf (node: PeerProcess) {
-  const client = new ClusterClient({ url: node.base })
-  const { names } = client
-  const put = async (files: Files) =>
-    (await names.publish('family', { kind: 'edit', entries: uploadOf(files) })).version
-  const state = async () => await names.get('family') ?? Promise.reject(new Error('the name does not exist'))
-  /** Makes two edits of the current version that do not know of each other. `ours` becomes the current one. */
-  const diverge = async (theirs: Files, ours: Files): Promise<void> => {
-    const { cid } = await put(theirs)
-    await names.remove('family', { version: cid })
-    await put(ours)
-    await toArray(client.pinRestore([cid]))
-  }
-  /** Returns the text of each file by its path. In the name of a copy, the author and the date are left out. */
-  const filesIn = async (folder?: string, prefix = ''): Promise<Files> => {
-    const node = await client.get(folder ?? (await state()).current.content)
-    const files: Record<string, string> = {}
-    for (const { name, cid, type } of node.kind === 'directory' ? await toArray(node.entries) : []) {
-      const path = prefix + name.replace(/\(.+ \d{4}-\d\d-\d\d\)/, '(copy)')
-      if (type === 'directory') Object.assign(files, await filesIn(cid, `${path}/`))
-      else files[path] = Buffer.concat(await toArray(client.cat(cid))).toString()
-    }
-    return files
-  }
-  return { client, names, put, state, diverge, filesIn }
-}
-
-const checkbox = (page: Page, name: string): Locator =>
-  page.getByRole('checkbox', { name: `Select ${name}`, exact: true })
-
-async function download (page: Page): Promise<{ readonly name: string, readonly text: string }> {
-  const [saved] = await Promise.all([page.waitForEvent('download'), click(page, 'Download')])
-  return { name: saved.suggestedFilename(), text: await readFile(await saved.path(), 'latin1') }
-}
 
 const image = (color: string): string =>
   `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle r="2" fill="${color}"/></svg>`
@@ -71,7 +30,7 @@ for (const mode of ['server', 'tab']) {
       CLUSTER_GATEWAY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0'
     }
     const node = await cluster.peer('node', { env })
-    const { client, names, put, state, diverge, filesIn } = apiOf(node)
+    const { client, names, put, state, diverge, filesIn } = apiOf(node.base)
     const dialog = page.getByRole('dialog')
     await toArray(client.add(uploadOf({ 'a.txt': 'a' }), { name: 'archive', wrapWithDirectory: true }))
     await page.goto(`${node.base}/webui/#${mode === 'tab' ? await cluster.link([node]) : ''}`)
@@ -126,16 +85,16 @@ for (const mode of ['server', 'tab']) {
 
     await test.step('download, move and remove a selection', async () => {
       await checkbox(page, 'a.txt').press('Space')
-      expect(await download(page)).toEqual({ name: 'a.txt', text: 'aa' })
+      expect(await download(page)).toEqual({ name: 'a.txt', bytes: Buffer.from('aa') })
       await checkbox(page, 'b.txt').click({ modifiers: ['Shift'] })
       await checkbox(page, 'm.svg').check()
       await expect(page.getByText('4 selected')).toBeVisible()
       await expectFits(page)
       await expectAccessible(page)
       const zip = await download(page)
-      expect([zip.name, ...new Set(zip.text.match(/family\/\w+(?:\.txt|\.svg|\/)/g))])
+      expect([zip.name, ...new Set(String(zip.bytes).match(/family\/\w+(?:\.txt|\.svg|\/)/g))])
         .toEqual(['family.zip', 'family/a.txt', 'family/c.txt', 'family/b.txt', 'family/m.svg'])
-      expect(zip.text).toContain('family/b.txtbbb')
+      expect(String(zip.bytes)).toContain('family/b.txtbbb')
 
       const before = (await state()).versions.length
       await checkbox(page, 'a.txt').uncheck()
@@ -181,7 +140,7 @@ for (const mode of ['server', 'tab']) {
 
 test('replaces only the files that the user has chosen to replace', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  const { names, put, state, diverge, filesIn } = apiOf(node)
+  const { names, put, state, diverge, filesIn } = apiOf(node.base)
   await names.publish('family', { kind: 'folder', entries: uploadOf({ 'a.txt': 'one', 'b.txt': 'same' }) })
   await page.goto(`${node.base}/webui/#/names/family`)
   await expect(entriesOf(page)).toHaveCount(2)
@@ -214,7 +173,7 @@ test('replaces only the files that the user has chosen to replace', async ({ pag
 
 test('merges on request, and asks before an edit drops a conflict that cannot be merged', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  const { client, names, state, diverge, filesIn } = apiOf(node)
+  const { client, names, state, diverge, filesIn } = apiOf(node.base)
   await names.publish('family', { kind: 'folder', entries: uploadOf({ 'a.txt': 'a' }) })
   await diverge({ 'b.txt': 'b' }, { 'c.txt': 'c' })
   await page.goto(`${node.base}/webui/#/names/family`)
@@ -251,7 +210,7 @@ test('merges on request, and asks before an edit drops a conflict that cannot be
 
 test('says that a large folder is listed in part, and sorts all of it without reading files', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  const { names } = apiOf(node)
+  const { names } = apiOf(node.base)
   const files = Object.fromEntries(Array.from({ length: 10_500 }, (_, index) => [`file ${index}.txt`, 'x']))
   await names.publish('family', { kind: 'folder', entries: uploadOf({ ...files, 'large.txt': 'x'.repeat(9500) }) })
   const requests: string[] = []
@@ -275,7 +234,7 @@ test('says that a large folder is listed in part, and sorts all of it without re
 
 test('stores the date of an upload only in a name that keeps dates', async ({ page, cluster }) => {
   const node = await cluster.peer('node')
-  const { client, names, state } = apiOf(node)
+  const { client, names, state } = apiOf(node.base)
   const dateOf = async (path: string) => {
     const folder = await client.get((await state()).current.content, { details: true })
     return (folder.kind === 'directory' ? await toArray(folder.entries) : []).find(({ name }) => name === path)?.mtime

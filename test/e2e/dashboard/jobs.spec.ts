@@ -1,8 +1,9 @@
 /** Browser tests of the jobs in the overview. */
-import { writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { JobFiles } from '../../../node/features/jobs/job-files.ts'
 import { fastFailureDetection } from '../../processes.ts'
-import { expectAccessible, expectInside } from '../support/dashboard.ts'
+import { expectAccessible, expectFits, expectInside, taskOf } from '../support/dashboard.ts'
 import { expect, test } from '../support/fixtures.ts'
 import { overdueBackup } from '../support/overdue-job.ts'
 
@@ -38,4 +39,25 @@ test('the overview shows the last success of the jobs of all servers, and the ov
   await page.goto(`${home.url}/webui/`)
   await expect(jobs).toHaveText([/^backupOn laptop, .*[^ ]overdue$/, /^publish of notesOn home, .*ok$/])
   await expect(page.locator('main')).not.toContainText('usb-disk')
+})
+
+test('a job whose last run has failed needs attention at once', async ({ page, machines }) => {
+  const home = await machines.start('home')
+  const notes = join(home.folder, 'notes.txt')
+  await writeFile(notes, 'notes')
+  await home.pinswarm(`publish ${notes} --name notes --every 90m`)
+  await home.stop()
+  await rm(notes)
+  const files = new JobFiles(home.folder)
+  for (const { id, job: _, ...state } of await files.jobs()) {
+    await files.write(id, 'state', { ...state, lastSuccess: Date.now() - 6e6 })
+  }
+  await home.start()
+  await page.goto(`${home.url}/webui/`)
+  await expect(taskOf(page, 'publish of notes has failed')).toContainText(
+    /\(.*\d:\d\d.*\).*Cause: .*notes\.txt.*Next try: /,
+    { timeout: 90_000 }
+  )
+  await expect(page.locator('.summary')).toContainText('1 job has failed')
+  await expectFits(page)
 })

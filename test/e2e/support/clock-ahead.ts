@@ -1,7 +1,12 @@
-/** Preloaded into a daemon. While the file that CLOCK_AHEAD_FILE names exists at its start, its clock is two years ahead. */
-import { existsSync } from 'node:fs'
+/**
+ * Preloaded into a daemon. While the file that CLOCK_AHEAD_FILE names exists at its start, its clock starts at the time
+ * in that file. With an empty file, it is two years ahead.
+ */
+import { existsSync, readFileSync } from 'node:fs'
 
-if (existsSync(process.env['CLOCK_AHEAD_FILE'] ?? '')) {
+const file = process.env['CLOCK_AHEAD_FILE'] ?? ''
+if (existsSync(file)) {
   const now = Date.now
-  Date.now = () => now() + 2 * 365 * 86_400_000
+  const ahead = Date.parse(readFileSync(file, 'utf8')) - now() || 2 * 365 * 86_400_000
+  Date.now = () => now() + ahead
 }

@@ -2,6 +2,7 @@
 import AxeBuilder from '@axe-core/playwright'
 import type { Locator, Page } from '@playwright/test'
 import { expect } from '@playwright/test'
+import { readFile } from 'node:fs/promises'
 
 /** Asserts that the current page has no serious or critical accessibility violations. */
 export async function expectAccessible (page: Page): Promise<void> {
@@ -120,4 +121,23 @@ export async function drop (
   }, files.map(({ buffer, ...file }) => ({ ...file, text: buffer.toString() })))
   await page.dispatchEvent('body', 'dragover', { dataTransfer: transfer })
   await page.dispatchEvent('body', 'drop', { dataTransfer: transfer })
+}
+
+/** Clicks a button, and returns the file that the browser saves. */
+export async function download (page: Page, button = 'Download', scope: Page | Locator = page) {
+  const [saved] = await Promise.all([page.waitForEvent('download'), click(scope, button)])
+  return { name: saved.suggestedFilename(), bytes: await readFile(await saved.path()) }
+}
+
+export const checkbox = (page: Page, name: string): Locator =>
+  page.getByRole('checkbox', { name: `Select ${name}`, exact: true })
+
+/** Goes to a view without reloading the page. */
+export const show = async (page: Page, hash: string): Promise<void> =>
+  await page.evaluate((to) => void (location.hash = to), hash)
+
+/** Asks for a fixed number of copies in the Add view. */
+export async function chooseCopies (page: Page, count: number): Promise<void> {
+  await page.getByRole('radio', { name: 'Custom' }).first().check({ force: true })
+  for (const limit of ['Minimum', 'Maximum']) await page.getByLabel(`${limit} copies`).first().fill(String(count))
 }

@@ -202,6 +202,7 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   webhookTest: refused(409, 'POST /settings/webhook/test'),
   tokens: request('GET /settings/tokens'),
   tokenCreate: request('POST /settings/tokens', { owner: 'ana', scopes: ['publish'], max_bytes: 1e6 }),
+  login: refused(403, 'POST /login', { code: 'unknown' }),
   tokenRevoke: request('DELETE /settings/tokens/$TOKEN'),
   archive: request('GET /archive/$FILE'),
   ticket: request('GET /tickets/$FILE'),

@@ -71,7 +71,7 @@ it('shows a limited number of rows for thousands of files, and still shows faile
     )
   }
   render(<UploadList session={session} />, root)
-  await expect.poll(() => root.textContent).toContain('the disk is gone')
+  await expect.poll(() => root.textContent).toContain('The disk is gone')
   expect(root.querySelectorAll('li').length).toBeLessThanOrEqual(100)
   expect(root.textContent).toContain('And 1,900 more')
 })

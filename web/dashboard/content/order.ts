@@ -29,6 +29,10 @@ const comparisons: Readonly<Record<Order, Compare>> = {
   smallest: by(sizeOf, 1)
 }
 
+/** Returns the order with this name, or else the default. */
+export const orderNamed = (name: unknown): Order =>
+  typeof name === 'string' && Object.hasOwn(comparisons, name) ? name as Order : 'name'
+
 const foldersFirst = by(({ type }) => Number(type === 'directory'), -1)
 
 /** Sorts a folder that is in the order of its names. Folders stay first, and equal entries keep their order. */

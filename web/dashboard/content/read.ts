@@ -8,6 +8,8 @@ import { bytesOfName } from '../../../src/base/encoding/file-names.ts'
 export interface Reader extends Pick<ClusterClient, 'get' | 'cat'> {
   /** Set for encrypted content, and `locked` without a key. Files are read as plaintext, but have their stored size. */
   readonly encryption?: 'locked' | 'unlocked'
+  /** Set if content that no listing has named can be read only after this call, which gives its path. */
+  readonly locate?: (cid: string, path: string) => void
 }
 
 /** A file is encrypted, and the page cannot decrypt it. */

@@ -4,11 +4,12 @@ import type { Decryption, Encryption } from '../../../src/content/encryption/cip
 import type { NameCipher } from '../../../src/content/encryption/hidden-names.ts'
 import { headsOf } from '../../../src/content/versions/history.ts'
 import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
+import { pathReader } from '../content/path-reader.ts'
 import { HiddenNamesError, type Reader } from '../content/read.ts'
 import { subscribeTo } from '../listeners.ts'
 import { rememberedNameKey, rememberNameKey } from '../session/saved-settings.ts'
 import type { Session } from '../session/session.ts'
-import { ContentKeys } from './content-keys.ts'
+import { ContentKeys, type Marked } from './content-keys.ts'
 
 /** Returns the head whose keys a new version of the name must have, or undefined if no head is encrypted. */
 export const encryptedHeadOf = (state: NameState | undefined): NameVersion | undefined =>
@@ -18,6 +19,16 @@ export const recipientsHashOf = (state: NameState | undefined): string | undefin
   encryptedHeadOf(state)?.recipientsHash
 
 const loadCipher = async () => await import('../../../src/content/encryption/age.ts')
+
+/** The content that a key must open. */
+export interface EncryptedContent {
+  readonly mark: Marked
+  /** The CID of its top folder or its file. */
+  readonly root: string
+}
+
+/** How long the check of a key waits for the content, in ms. */
+const checkTimeout = 10_000
 
 export class Keyring {
   readonly #client: Reader
@@ -51,11 +62,32 @@ export class Keyring {
     return this.#revision
   }
 
-  /** Replaces the key. `text` is a private key or a key file, whose line breaks an input field may have removed. */
-  async enter (text: string): Promise<void> {
+  /**
+   * Replaces the key. `text` is a private key or a key file, whose line breaks an input field may have removed. Returns
+   * false, and changes nothing, if the key does not open `wanted`.
+   */
+  async enter (text: string, wanted?: EncryptedContent): Promise<boolean> {
     const { decryptionWith, encryptionTo } = await loadCipher()
     const decryption = await decryptionWith(text.match(/AGE-SECRET-KEY-[\dA-Z-]+/g) ?? [text])
-    this.#use(decryption, await encryptionTo(decryption.recipients))
+    const own = await encryptionTo(decryption.recipients)
+    const isWrong = wanted !== undefined && wanted.mark.recipientsHash !== own.recipientsHash
+      && await new ContentKeys(this.#client, decryption, () => {})
+        .isWrongFor(wanted.mark, wanted.root, { signal: AbortSignal.timeout(checkTimeout) })
+        // Content that is unavailable says nothing about the key.
+        .catch(() => false)
+    if (!isWrong) this.#use(decryption, own)
+    return !isWrong
+  }
+
+  /** Returns the keys for a new name, which only the entered key opens. Throws if there is none. */
+  async keysForNewName (): Promise<{ readonly encryption: Encryption, readonly nameCipher: NameCipher }> {
+    if (this.recipients.length === 0) throw new ApiError(409, 'a new encrypted folder needs your key. Enter it first')
+    const [{ encryptionTo }, { createNameCipher }] = await Promise.all([
+      loadCipher(),
+      import('../../../src/content/encryption/name-cipher.ts')
+    ])
+    const encryption = await encryptionTo(this.recipients)
+    return { encryption, nameCipher: await createNameCipher(encryption) }
   }
 
   forget (): void {
@@ -145,7 +177,8 @@ export class Keyring {
 const known = new WeakMap<Session, Keyring>()
 
 export function keyringOf (session: Session): Keyring {
-  const keyring = known.get(session) ?? new Keyring(session.client)
+  const keyring = known.get(session)
+    ?? new Keyring(session.account === undefined ? session.client : pathReader(session.client))
   known.set(session, keyring)
   return keyring
 }

@@ -21,7 +21,7 @@ const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
 }
 
 export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses, members: Members): Health {
-  const servers = minimum < 0 ? members.all.filter(({ isTab }) => !isTab).map(({ id }) => id) : []
+  const servers = minimum < 0 ? members.servers.map(({ id }) => id) : []
   // For a pin that is replicated everywhere (factor -1), the minimum number of copies should exclude the servers with a
   // storage budget. The budgets are not known here, so count every server. The resulting minimum may be too high, but
   // is never too low.

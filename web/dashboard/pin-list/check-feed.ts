@@ -1,10 +1,9 @@
 /** Asks a server for the size and health of the loaded rows only, because its inventory lists the whole pinset. */
-import { checkFiles } from '../../../src/api/client/verdict.ts'
 import { pauseFor } from '../../../src/base/async/signals.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { systemClock } from '../../../src/base/component.ts'
-import { type InventoryFile, maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
-import type { Session } from '../session/session.ts'
+import { maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
+import type { CheckedFile } from './account-rows.ts'
 import type { Health } from './health.ts'
 
 /** The times in ms after which a row is checked again. */
@@ -17,19 +16,18 @@ export interface CheckedRows {
   readonly all: () => readonly string[]
   readonly visible: () => readonly string[]
   readonly healthOf: (cid: string) => Health | undefined
+  readonly check: (cids: readonly string[], signal: AbortSignal) => Promise<readonly CheckedFile[] | undefined>
   /** Receives the entries of the checked CIDs. A CID has none if it was removed, or if the request failed. */
-  readonly onChecked: (cids: readonly string[], files: readonly InventoryFile[]) => void
+  readonly onChecked: (cids: readonly string[], files: readonly CheckedFile[]) => void
 }
 
 export class CheckFeed {
-  readonly #session: Session
   readonly #rows: CheckedRows
   readonly #tasks = new TaskGroup()
   readonly #checkedAt = new Map<string, number>()
   #pause = new AbortController()
 
-  constructor (session: Session, rows: CheckedRows) {
-    this.#session = session
+  constructor (rows: CheckedRows) {
     this.#rows = rows
     void this.#run()
   }
@@ -68,10 +66,10 @@ export class CheckFeed {
   }
 
   async #check (cids: readonly string[], signal: AbortSignal): Promise<boolean> {
-    const check = await checkFiles(this.#session.client.json, { cids, sizes: true }, { signal }).catch(() => undefined)
+    const check = await this.#rows.check(cids, signal).catch(() => undefined)
     if (signal.aborted) return false
     if (check !== undefined) { for (const cid of cids) this.#checkedAt.set(cid, performance.now()) }
-    this.#rows.onChecked(cids, check?.files ?? [])
+    this.#rows.onChecked(cids, check ?? [])
     return check !== undefined
   }
 }

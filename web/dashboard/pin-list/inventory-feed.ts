@@ -1,7 +1,8 @@
 /** Follows the peer's inventory: loads the size and health of every pin once, and then only the changes. */
-import type { Inventory, InventoryFile } from '../../../src/api/client.ts'
+import type { Inventory } from '../../../src/api/client.ts'
 import { inventoryOf, type InventoryWatch } from '../session/inventory.ts'
 import type { Session } from '../session/session.ts'
+import type { CheckedFile } from './account-rows.ts'
 import type { Health } from './health.ts'
 import { Pacer } from './pacer.ts'
 
@@ -43,7 +44,7 @@ export class InventoryFeed {
   }
 
   /** Stores the result of a check. The health of a CID without an entry becomes unknown. */
-  setChecked (cids: readonly string[], files: readonly InventoryFile[], minimumOf: (cid: string) => number): void {
+  setChecked (cids: readonly string[], files: readonly CheckedFile[], minimumOf: (cid: string) => number): void {
     for (const cid of cids) this.health.set(cid, { state: 'unknown', copies: 0, minimum: minimumOf(cid), missing: {} })
     for (const file of files) this.#record(file, file)
   }
@@ -120,7 +121,7 @@ export class InventoryFeed {
     }
   }
 
-  #record ({ cid, kind, size, named }: InventoryFile, health: Health): void {
+  #record ({ cid, kind, size, named }: CheckedFile, health: Health): void {
     this.health.set(cid, health)
     if ((named?.degraded ?? 0) > 0) this.degraded.add(cid)
     else this.degraded.delete(cid)

@@ -2,8 +2,10 @@
  * The model behind the pin list. Streams in the pinset, keeps it up to date and determines which rows are shown. In a tab
  * with a partial pinset, it holds only the pages that the user has requested.
  */
+import { checkFiles } from '../../../src/api/client/verdict.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { mapped } from '../../../src/base/async/mapped.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import type { PinProgress } from '../../../src/cluster/tracker/tracker.ts'
 import { pinToJson } from '../../../src/model/pin/pin-json.ts'
@@ -12,10 +14,12 @@ import { hrefOf, hrefWith } from '../route.ts'
 import type { Members } from '../session/members.ts'
 import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
+import { waitingFilesOf } from '../session/waiting-files.ts'
+import { accountRows, checkVersions } from './account-rows.ts'
 import { CheckFeed } from './check-feed.ts'
 import { allPins, type Criteria, queryOf } from './criteria.ts'
 import type { FileType } from './file-types.ts'
-import type { Health } from './health.ts'
+import { type Health, localHealth } from './health.ts'
 import { InventoryFeed } from './inventory-feed.ts'
 import { LinkFeed } from './link-feed.ts'
 import { Pacer } from './pacer.ts'
@@ -51,6 +55,7 @@ function apply (changes: Changes, table: PinTable): void {
 
 export class PinList implements RowSource {
   readonly members: Members
+  readonly account: Session['account']
   readonly inventory: InventoryFeed
   readonly links: LinkFeed
   load: LoadState = { kind: 'loading' }
@@ -76,7 +81,7 @@ export class PinList implements RowSource {
   readonly #unsubscribe: Array<() => void> = []
   /** Runs only while the inventory is unavailable. */
   #statuses: StatusFeed | undefined
-  /** Runs only while the list is paged. */
+  /** Runs only while the list is paged, and for a customer. */
   #checks: CheckFeed | undefined
   /** The number of rows that events have added, or tried to add, to a paged list. */
   #liveRows = 0
@@ -97,6 +102,7 @@ export class PinList implements RowSource {
   constructor (session: Session) {
     this.#session = session
     this.members = membersOf(session)
+    this.account = session.account
     this.inventory = new InventoryFeed(session, () => this.#inventoryChanged())
     this.links = new LinkFeed(session, () => this.#healthChanged())
     this.#unsubscribe.push(
@@ -111,9 +117,8 @@ export class PinList implements RowSource {
       }),
       session.live.subscribe(['sync:progressed'], () => void this.#checkMode()),
       () => session.peer?.removeEventListener('reachability:changed', this.#reachabilityChanged),
-      this.members.onChange(() => {
-        this.#healthChanged()
-      })
+      this.members.onChange(() => this.#healthChanged()),
+      waitingFilesOf(session).onChange(() => this.#healthChanged())
     )
     session.peer?.addEventListener('reachability:changed', this.#reachabilityChanged)
     void this.members.known()
@@ -169,6 +174,8 @@ export class PinList implements RowSource {
   /** Returns undefined until the peer has reported on the pin. */
   healthOf (row: number): Health | undefined {
     const [cid = '', layout] = [this.table.cids[row], this.table.layouts[row]]
+    const waiting = waitingFilesOf(this.#session).files.get(cid)
+    if (waiting !== undefined) return localHealth(waiting, layout?.minimum ?? 1)
     return this.#statuses === undefined
       ? this.inventory.health.get(cid)
       : layout && this.#statuses.healthOf(cid, layout)
@@ -329,14 +336,23 @@ export class PinList implements RowSource {
   }
 
   #setPaged (isPaged: boolean): void {
-    this.inventory.follow(!isPaged)
-    if (!isPaged) {
+    const checksRows = isPaged || this.account !== undefined
+    this.inventory.follow(!checksRows)
+    this.position = isPaged ? this.position ?? firstPage(this.criteria.search.trim()) : undefined
+    if (!checksRows) {
       this.#checks?.stop()
-      this.position = this.#checks = undefined
+      this.#checks = undefined
       return
     }
-    this.position ??= firstPage(this.criteria.search.trim())
-    this.#checks ??= new CheckFeed(this.#session, {
+    this.#checks ??= new CheckFeed({
+      check: async (cids, signal) => {
+        const { table } = this
+        if (this.account === undefined) {
+          return (await checkFiles(this.#session.client.json, { cids, sizes: true }, { signal }))?.files
+        }
+        const versions = cids.flatMap((cid) => table.nameAt(table.row(cid) ?? -1)?.current ?? [])
+        return await checkVersions(this.#session, versions, { signal })
+      },
       all: () => this.table.cids.filter((_, row) => !this.table.isGone(row)),
       visible: () => this.#visible,
       healthOf: (cid) => this.inventory.health.get(cid),
@@ -391,8 +407,11 @@ export class PinList implements RowSource {
 
   async #loadAll (table: PinTable, signal: AbortSignal): Promise<void> {
     const pacer = new Pacer()
-    for await (const line of this.#session.client.json.allocations({ signal })) {
-      const pin = rowOf(line)
+    if (this.account?.state.canShare === true) this.links.refresh(signal)
+    const pins = this.account === undefined
+      ? mapped(this.#session.client.json.allocations({ signal }), rowOf)
+      : accountRows(this.#session, { signal })
+    for await (const pin of pins) {
       if (pin !== undefined) table.put(pin)
       if (!pacer.isDue()) continue
       if (table === this.table) {

@@ -79,7 +79,7 @@ export class InventoryWatch {
 
   async #fetch (): Promise<void> {
     this.#dueAt = Infinity
-    if (this.#listeners.size === 0 || this.state.kind === 'unsupported') return
+    if (this.#listeners.size === 0 || this.state.kind === 'unsupported' || this.#session.account !== undefined) return
     const { signal } = this.#request = new AbortController()
     this.#followUps--
     const isConnecting = this.#isConnecting()

@@ -21,15 +21,17 @@ export interface Member {
   readonly state: 'present' | 'awaited' | 'silent'
   /** Unix time in ms, or undefined if the peer has never been seen. */
   readonly lastSeen?: number | undefined
+  readonly portable?: boolean | undefined
 }
 
-const memberOf = ({ id, name, kind, lastSeen, host }: ClusterMember, state: Member['state']): Member => ({
+const memberOf = ({ id, name, kind, lastSeen, host, portable }: ClusterMember, state: Member['state']): Member => ({
   id: id.toString(),
   name,
   isTab: kind === 'tab',
   state,
   lastSeen,
-  host
+  host,
+  portable
 })
 
 /** In a large cluster, the delay in ms within which the reactions to changes of members are combined. */
@@ -74,6 +76,10 @@ export class Members {
   get all (): readonly Member[] {
     return [...this.#byId.values()]
   }
+  get servers (): readonly Member[] {
+    return this.all.filter(({ isTab }) => !isTab)
+  }
+
   /** True if views must neither show nor query every member. */
   get isLarge (): boolean {
     return isLarge(this.#byId.size)
@@ -123,6 +129,7 @@ export class Members {
 
   /** Refetches the peer list. Calls made during a fetch are coalesced into one more fetch. */
   readonly refresh = (): void => {
+    if (this.#session.account !== undefined) return
     if (this.#fetching !== undefined) {
       this.#isStale = true
       return

@@ -6,3 +6,9 @@ import type { Session } from './session.ts'
  * peer, because a remote peer does not report whether it is in follower mode.
  */
 export const mayChange = ({ peer }: Session): boolean => peer?.joined.role !== 'reader'
+
+export const mayShare = (session: Session): boolean =>
+  session.account === undefined ? mayChange(session) : session.account.state.canShare === true
+
+/** Names those who can read every file that is not encrypted, as the subject of a sentence. */
+export const readersOf = ({ account }: Session): string => account === undefined ? 'Every member' : 'Whoever stores it'

@@ -1,18 +1,16 @@
 /**
  * Saves dashboard settings on this device: the last peer shown, the peer that runs in this browser, the API credentials
- * (if the user opted in), the invite and admin tokens, and the IDs of the accepted keys for hidden file names. The
+ * (if the user opted in), the invite, admin and upload tokens, and the IDs of the accepted keys for hidden file names. The
  * cluster secret is never saved here.
  */
 import { isUrl } from '../../../src/base/input/url.ts'
 
-export interface Login {
-  readonly user: string
-  readonly password: string
-}
+export type Login = { readonly user: string, readonly password: string } | { readonly token: string }
 
 export type SavedPeer =
-  | { readonly mode: 'tab', readonly name: string, readonly keepSecret: boolean }
+  | { readonly mode: 'tab', readonly name: string, readonly keepSecret: boolean, readonly clusterKey?: string }
   | { readonly mode: 'remote', readonly url: string }
+  | { readonly mode: 'left' }
 
 /**
  * The saved settings of the peer that runs in this browser. That peer remains a cluster member even while the dashboard
@@ -25,6 +23,9 @@ const tabKey = 'pinswarm:tab'
 const loginKey = (url: string): string => `pinswarm:login:${url}`
 const tokenKey = (url: string): string => `pinswarm:invite:${url}`
 const adminKey = (url: string): string => `pinswarm:admin:${url}`
+const customerKey = (url: string): string => `pinswarm:customer:${url}`
+const orderKey = 'pinswarm:order'
+const joiningKey = 'pinswarm:joining'
 const acceptedKey = (name: string): string => `pinswarm:name-key:${name}`
 
 function read (storage: () => Storage, key: string): Readonly<Record<string, unknown>> | undefined {
@@ -50,7 +51,12 @@ const session = (): Storage => sessionStorage
 
 const parseTab = (value: Readonly<Record<string, unknown>> | undefined): SavedTab | undefined =>
   value?.['mode'] === 'tab' && typeof value['name'] === 'string'
-    ? { mode: 'tab', name: value['name'], keepSecret: value['keepSecret'] !== false }
+    ? {
+      mode: 'tab',
+      name: value['name'],
+      keepSecret: value['keepSecret'] !== false,
+      ...typeof value['clusterKey'] === 'string' && { clusterKey: value['clusterKey'] }
+    }
     : undefined
 
 /** Returns the peer that was shown last. */
@@ -61,7 +67,7 @@ export function rememberedPeer (): SavedPeer | undefined {
   if (value?.['mode'] === 'remote' && typeof value['url'] === 'string' && isUrl(value['url'])) {
     return { mode: 'remote', url: value['url'] }
   }
-  return undefined
+  return value?.['mode'] === 'left' ? { mode: 'left' } : undefined
 }
 
 /** Returns the saved settings of the peer that runs in this browser, even if the dashboard is showing another peer. */
@@ -80,12 +86,20 @@ export const forgetPeer = (): void => {
 /** Forgets this browser's own peer after it leaves the cluster. */
 export const forgetTab = (): void => {
   write(local, tabKey, undefined)
-  forgetPeer()
+  write(local, lastPeerKey, { mode: 'left' })
 }
 
-/** Returns the saved credentials for the API at `url`. They are kept until the browser tab closes. */
+/** Records whether this browser tab shows the join screen, so that a reload does not look like a successful join. */
+export const rememberJoining = (isJoining: boolean): void => {
+  write(session, joiningKey, isJoining ? {} : undefined)
+}
+
+export const wasJoining = (): boolean => read(session, joiningKey) !== undefined
+
+/** Returns the saved credentials for the API at `url`. Only the token of a customer outlasts the browser tab. */
 export function rememberedLogin (url: string): Login | undefined {
-  const value = read(session, loginKey(url))
+  const value = read(session, loginKey(url)) ?? read(local, customerKey(url))
+  if (typeof value?.['token'] === 'string') return { token: value['token'] }
   return typeof value?.['user'] === 'string' && typeof value['password'] === 'string'
     ? { user: value['user'], password: value['password'] }
     : undefined
@@ -93,6 +107,12 @@ export function rememberedLogin (url: string): Login | undefined {
 
 export const rememberLogin = (url: string, login: Login): void => {
   write(session, loginKey(url), login)
+}
+
+/** Saves or forgets the token of a customer. It must outlast the tab, because a login link works only once. */
+export const rememberCustomerToken = (url: string, token: string | undefined): void => {
+  write(session, loginKey(url), undefined)
+  write(local, customerKey(url), token === undefined ? undefined : { token })
 }
 
 /**
@@ -120,7 +140,7 @@ export const rememberAdminToken = (url: string, token: string): void => {
   rememberPeer({ mode: 'remote', url })
 }
 
-/** Forgets the credentials and the tokens. */
+/** Forgets the credentials and the tokens that are kept until the browser tab closes. */
 export const forgetLogin = (url: string): void => {
   for (const key of [loginKey(url), tokenKey(url), adminKey(url)]) write(session, key, undefined)
 }
@@ -133,4 +153,11 @@ export function rememberedNameKey (name: string): string | undefined {
 
 export const rememberNameKey = (name: string, id: string | undefined): void => {
   write(local, acceptedKey(name), id === undefined ? undefined : { id })
+}
+
+/** Returns the order in which this browser tab lists folders. */
+export const rememberedOrder = (): unknown => read(session, orderKey)?.['order']
+
+export const rememberOrder = (order: string): void => {
+  write(session, orderKey, { order })
 }

@@ -1,5 +1,6 @@
 /** The interface that all dashboard views build on: an API client for a peer, and the peer's event stream. */
 import type { ClusterClient } from '../../../src/api/client.ts'
+import type { Account } from '../../../src/api/client/account.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import type { WebPeer } from '../../web-peer.ts'
 
@@ -34,6 +35,14 @@ export interface ContentLinks {
   readonly archive: (name: string) => string
 }
 
+/** The account of a customer who has logged in with an upload token. */
+export interface CustomerAccount {
+  readonly token: string
+  /** The last known usage and limits. */
+  readonly state: Account
+  readonly onChange: (listener: () => void) => () => void
+}
+
 /** A connection to the peer that the page shows, either over HTTP or within this browser. */
 export interface Session {
   readonly mode: 'remote' | 'tab'
@@ -48,6 +57,8 @@ export interface Session {
   readonly live: Live
   /** This browser's own peer. Set only in tab mode. */
   readonly peer?: WebPeer | undefined
+  /** Set for a customer, who can use only their own names, and learns nothing about machines. */
+  readonly account?: CustomerAccount | undefined
   /** Name of the cluster or host, for headings. */
   readonly title: string
   /**

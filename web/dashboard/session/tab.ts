@@ -48,7 +48,7 @@ export function tabSession (
     if (detail === 'connected' && live.state === 'offline') live.retry()
   })
   const title = peer.joined.clusterName
-  rememberPeer({ mode: 'tab', name: title, keepSecret })
+  rememberPeer({ mode: 'tab', name: title, keepSecret, clusterKey: peer.clusterKey })
   const end = async (): Promise<void> => {
     live.stop()
     await running

@@ -13,6 +13,8 @@ export interface ButtonProps {
   readonly onClick?: ((event: MouseEvent) => void) | undefined
   readonly type?: 'button' | 'submit' | undefined
   readonly disabled?: boolean | undefined
+  /** The reason why the button is disabled. If set, it is. */
+  readonly blocked?: string | undefined
   /** Shows a spinner and ignores clicks while an action is in progress. */
   readonly busy?: boolean | undefined
   readonly pressed?: boolean | undefined
@@ -29,6 +31,7 @@ export function Button (
     onClick,
     type = 'button',
     disabled = false,
+    blocked,
     busy = false,
     pressed,
     autofocus = false,
@@ -44,11 +47,11 @@ export function Button (
     <button
       type={type}
       class={`button ${tone} ${children === undefined ? 'bare' : ''} ${more}`}
-      disabled={disabled}
+      disabled={disabled || blocked !== undefined}
       aria-disabled={busy || undefined}
       aria-busy={busy || undefined}
       aria-label={label}
-      title={label}
+      title={blocked ?? label}
       aria-pressed={pressed}
       autofocus={autofocus}
       onClick={act}

@@ -37,6 +37,7 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
    * backdrop, and this target is used to recognize and ignore that click.
    */
   const pressed = useRef<EventTarget>(null)
+  const clicked = useRef<Element>(null)
   useLayoutEffect(() => {
     const { current: dialog } = ref
     const { activeElement } = document
@@ -60,6 +61,14 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
       onPointerDown={(event) => {
         pressed.current = event.target
       }}
+      onClickCapture={(event) => {
+        // The first click of a double click may have opened the dialog, or put another button under the pointer.
+        const button = event.target instanceof Element ? event.target.closest('button, dialog') : null
+        if (event.detail > 1 && button !== null && button !== clicked.current) {
+          event.stopPropagation()
+          event.preventDefault()
+        } else clicked.current = button
+      }}
       onClick={({ target }) => {
         if (target === ref.current && pressed.current === target) onClose()
       }}
@@ -79,6 +88,8 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
 export interface Confirmation {
   readonly title: string
   readonly text: string
+  /** Shown below the text. */
+  readonly details?: JSX.Element | undefined
   /** Label of the confirm button. */
   readonly action: string
   /** Label of a second way to confirm. */
@@ -108,7 +119,7 @@ export const openDialog = async <T,>(create: (end: (result?: T) => void) => JSX.
 
 /** Asks the user to confirm an action. Returns the button that was chosen, or undefined if the user declines. */
 export const choose = async (
-  { title, text, action, alternative, danger, isUnprompted = false }: Confirmation
+  { title, text, details, action, alternative, danger, isUnprompted = false }: Confirmation
 ): Promise<'action' | 'alternative' | undefined> =>
   await openDialog<'action' | 'alternative'>((end) => (
     <Dialog
@@ -125,6 +136,7 @@ export const choose = async (
       }
     >
       <p>{text}</p>
+      {details}
     </Dialog>
   ))
 

@@ -114,3 +114,27 @@ export function useLoaded<T> (
     }), [session])
   return [loaded.key === key ? loaded.state : { kind: 'loading' }, reload]
 }
+
+/** Returns whether an action is running, its last error, and a function that runs one. */
+export function useAction (): readonly [boolean, unknown, (action: () => Promise<unknown>) => void] {
+  const [isBusy, setBusy] = useState(false)
+  const [error, setError] = useState<unknown>()
+  return [isBusy, error, (action) => {
+    setBusy(true)
+    setError(undefined)
+    action().catch(setError).finally(() => setBusy(false))
+  }]
+}
+
+/** Returns the reason why names cannot be changed now, or undefined if they can. */
+export function useWhyOffline ({ peer, live }: Session): string | undefined {
+  const state = useLiveState(live)
+  const [isReachable, setReachable] = useState(peer?.serverReachable)
+  useEffect(() => {
+    const update = (): void => setReachable(peer?.serverReachable)
+    update()
+    peer?.addEventListener('reachability:changed', update)
+    return () => peer?.removeEventListener('reachability:changed', update)
+  }, [peer])
+  return (isReachable ?? state !== 'offline') ? undefined : 'This needs a server, and none is reachable.'
+}

@@ -10,7 +10,16 @@ export { Empty, ErrorState, Failure, Loading, Notice } from './states.tsx'
 export { Badge, StatusBadge, Tag } from './status.tsx'
 export { Facts, Panel, Table, ViewHead } from './table.tsx'
 export { toast, toastError, Toasts } from './toast.tsx'
-export { useChanges, useInterval, useLiveState, useLoaded, useMembers, valueOf } from './hooks.ts'
+export {
+  useAction,
+  useChanges,
+  useInterval,
+  useLiveState,
+  useLoaded,
+  useMembers,
+  useWhyOffline,
+  valueOf
+} from './hooks.ts'
 export type { Column } from './table.tsx'
 export type { IconName } from './icons.tsx'
 export type { Loaded } from './hooks.ts'

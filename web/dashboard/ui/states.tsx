@@ -3,6 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { errorText } from '../../../src/base/component.ts'
 import { candidatesIn, candidatesText } from '../../../src/base/errors.ts'
+import { capitalized } from '../format.ts'
 import { problemText } from '../problem.ts'
 import { Button } from './button.tsx'
 import type { IconName } from './icons.tsx'
@@ -51,7 +52,7 @@ export function ErrorState ({ title, error, onRetry }: ErrorStateProps): JSX.Ele
         <Icon name="warning" size={28} />
       </span>
       <h2>{title}</h2>
-      <p class="state-detail" title={errorText(error)}>{withCode(problemText(error))}</p>
+      <p class="state-detail" title={errorText(error)}>{withCode(capitalized(problemText(error)))}</p>
       {onRetry !== undefined && (
         <div class="state-action">
           <Button icon="recover" onClick={onRetry}>Try again</Button>

@@ -9,6 +9,8 @@ export interface ToastOptions {
   readonly text: string
   /** Reverts the action that the toast reports. */
   readonly undo?: (() => Promise<void>) | undefined
+  /** Identifies the toast for `dismissToast`. */
+  readonly subject?: string | undefined
   /** @default 'note' */
   readonly tone?: 'note' | 'error' | undefined
 }
@@ -28,6 +30,9 @@ function set (toasts: readonly Shown[]): void {
 const dismiss = (id: number): void => {
   set(shown.filter((toast) => toast.id !== id))
 }
+
+/** Removes the toasts about a subject, because they no longer apply. */
+export const dismissToast = (subject: string): void => set(shown.filter((toast) => toast.subject !== subject))
 
 /** Shows a toast. Undoable toasts stay longer, and errors stay until dismissed. */
 export function toast (options: ToastOptions): void {

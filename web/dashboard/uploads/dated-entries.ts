@@ -1,10 +1,10 @@
 /** Prepares an upload to a published name, so that the name keeps the dates and modes of its files and folders. */
-import type { ClusterClient, UploadEntry } from '../../../src/api/client.ts'
+import type { UploadEntry } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { attributeSettingsOf } from '../../../src/content/versions/attribute-settings.ts'
 import { contentOf, validEntriesOf } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameSource, NameState } from '../../../src/content/versions/names.ts'
-import { blockReader, type CidAt } from '../content/blocks.ts'
+import { type BlockAccess, blockReader, type CidAt } from '../content/blocks.ts'
 
 const nsPerMs = 1_000_000n
 
@@ -19,14 +19,14 @@ const withDate = (entry: UploadEntry): UploadEntry =>
  * would clear the folder's attributes.
  */
 export async function datedEntries (
-  client: ClusterClient,
+  session: BlockAccess,
   state: NameState,
   { kind, entries: given }: Exclude<NameSource<readonly UploadEntry[]>, { readonly kind: 'path' }>,
   { cidAt, signal }: AbortOptions & { readonly cidAt: CidAt }
 ): Promise<{ readonly entries: readonly UploadEntry[] } & Record<'preserveMode' | 'preserveMtime', true | undefined>> {
-  const [blockGet, { content }] = [blockReader(client, { signal }), state.current]
+  const [blockGet, { content }] = [blockReader(session, state.current, { signal }), state.current]
   const { storesMode, storesMtime } = await attributeSettingsOf(state, blockGet, { signal })
-  const find = async (path: string) => kind === 'file' ? content : await cidAt(content, path)
+  const find = async (path: string) => kind === 'file' ? content : await cidAt(state.current, path)
   const entries: UploadEntry[] = []
   for (const entry of given) {
     const isFolder = entry.kind === 'directory'

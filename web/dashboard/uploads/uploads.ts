@@ -4,19 +4,29 @@ import { pauseFor, withTimeout } from '../../../src/base/async/signals.ts'
 import { systemClock } from '../../../src/base/component.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
 import type { ExistingPin } from '../../../src/content/adder/adder.ts'
+import type { WebPeer } from '../../web-peer.ts'
+import { confirmUnload } from '../before-unload.ts'
 import { subscribeTo } from '../listeners.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { isOutOfSpace, isUnreachable, problemText } from '../problem.ts'
 import type { Session } from '../session/session.ts'
-import { confirmUnload } from './before-unload.ts'
+import { waitingFilesOf } from '../session/waiting-files.ts'
 
 /**
  * The state of an upload. `paused` means that the upload was interrupted and will be resent once the peer responds.
  */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
-  /** `existing` is set if the content was already pinned. `cid` is empty for a version of a name. */
-  | { readonly kind: 'done', readonly cid: string, readonly existing?: ExistingPin | undefined }
+  /**
+   * `existing` is set if the content was already pinned. For a version of a name, `cid` is empty, and `skipped` is the
+   * number of files that the folder already had.
+   */
+  | {
+    readonly kind: 'done',
+    readonly cid: string,
+    readonly existing?: ExistingPin | undefined,
+    readonly skipped?: number
+  }
   | { readonly kind: 'failed', readonly error: string, readonly canRetry: boolean }
 
 /** An upload that results in one pin: a file, a folder, or several items combined. */
@@ -45,6 +55,10 @@ export interface UploadItem {
 export const isActive = ({ state: { kind } }: Upload): boolean =>
   kind === 'waiting' || kind === 'sending' || kind === 'paused'
 
+/** Returns true if an upload has ended, and all of its content was stored before. */
+export const isRepeated = ({ state, entries }: Upload): boolean =>
+  state.kind === 'done' && (state.existing !== undefined || (entries > 0 && state.skipped === entries))
+
 /**
  * Maximum number of consecutive attempts to send an upload, if its connection keeps dropping while the peer is still
  * responsive.
@@ -54,15 +68,18 @@ const maxTries = 4
 const pollInterval = 1_000
 const probeTimeout = 5_000
 
+const isInterruption = (error: unknown): boolean =>
+  ['peer_unreachable', 'outcome_unknown', 'stopping'].includes(errorCodeOf(error) ?? '')
+
 /** Publishes an upload as a new version of `name`. `publish` must be safe to call again after a failure. */
 interface Publisher {
   readonly name: string
-  readonly publish: (options: Pick<AddCallOptions, 'signal' | 'onUpload'>) => Promise<void>
+  readonly publish: (options: Pick<AddCallOptions, 'signal' | 'onUpload'>) => Promise<{ readonly skipped: number }>
 }
 
 interface Task extends Upload {
   readonly item: UploadItem
-  readonly request: Publisher | PinRequest & { readonly wrapWithDirectory?: boolean, readonly keepName?: boolean }
+  readonly request: Publisher | PinRequest & { readonly wrapWithDirectory?: boolean }
   readonly abort: AbortController
 }
 
@@ -151,12 +168,15 @@ export class Uploads {
 
   async #send (task: Task): Promise<void> {
     const { id, abort: { signal } } = task
+    const server = 'publish' in task.request ? this.#session.peer : undefined
+    if (server?.serverReachable === false) return void this.#postpone(task, server)
     for (let tries = 1; !signal.aborted; tries++) {
       this.#set(id, { state: { kind: 'sending' }, sentBytes: 0, addedEntries: 0 })
       try {
         return this.#set(id, { state: await this.#upload(task) })
       } catch (error) {
         if (signal.aborted) return
+        if (server !== undefined && isInterruption(error)) return void this.#postpone(task, server)
         if (errorCodeOf(error) === 'heads_changed') {
           // Two errors have this code. HeadsChangedError means that the upload lost a race with another change, so
           // offer a retry. The other error means that the name has changed since the user confirmed the upload, so a
@@ -172,6 +192,16 @@ export class Uploads {
         if (await this.#waitForPeer(signal)) tries = 0
       }
     }
+  }
+
+  /** Queues an upload of a tab again once it reaches a server. Other uploads continue, because the tab can store them. */
+  async #postpone ({ id, abort: { signal } }: Task, tab: WebPeer): Promise<void> {
+    this.#set(id, { state: { kind: 'paused' } })
+    do await pauseFor(systemClock, pollInterval, signal)
+    while (!signal.aborted && !tab.serverReachable)
+    if (signal.aborted) return
+    this.#set(id, { state: { kind: 'waiting' } })
+    await this.#run()
   }
 
   /** Resolves once the peer responds. Returns true if at least one check failed first. */
@@ -203,24 +233,35 @@ export class Uploads {
       this.#set(id, { sentBytes })
     }
     if ('publish' in request) {
-      await request.publish({ onUpload, signal: abort.signal })
-      return { kind: 'done', cid }
+      const { skipped } = await request.publish({ onUpload, signal: abort.signal })
+      return { kind: 'done', cid, skipped }
     }
     const options: AddCallOptions = {
       ...request,
       cidVersion: 1,
       size: item.bytes,
       keepOptions: true,
+      keepName: true,
+      keepCopies: true,
       onExisting: (pin) => void (existing = pin),
       onUpload,
       signal: abort.signal
     }
-    for await (const added of this.#session.client.add(item.entries, options)) {
-      if (added.cid === undefined) continue
-      cid = added.cid.toString()
-      size = added.size
-      this.#set(id, { addedEntries: ++addedEntries })
+    const { client, peer } = this.#session
+    let isWaiting = peer?.serverReachable === false
+    try {
+      for await (const added of client.add(item.entries, options)) {
+        if (added.cid === undefined) continue
+        cid = added.cid.toString()
+        size = added.size
+        this.#set(id, { addedEntries: ++addedEntries })
+      }
+    } catch (error) {
+      // A tab keeps a file whose transfer was interrupted, and a server fetches it later.
+      isWaiting = peer !== undefined && cid !== '' && errorCodeOf(error) === 'fewer_copies'
+      if (!isWaiting) throw error
     }
+    if (isWaiting) waitingFilesOf(this.#session).expect({ cid, name: request.name ?? '' })
     if (size !== undefined) pinListOf(this.#session).estimateSize(cid, size)
     return { kind: 'done', cid, existing }
   }

@@ -5,6 +5,7 @@ import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import { machineCriteria } from '../../../src/api/overview/criteria.ts'
+import { failedJobs } from '../../../src/api/overview/jobs.ts'
 import { readmitCommand } from '../../../src/api/overview/situation.ts'
 import '../styles/overview.css'
 import { isFollower, tasksOf } from '../../../src/api/overview/tasks.ts'
@@ -35,21 +36,12 @@ const pollInterval = 10_000
 /** Loads what only servers know. */
 async function loadServerState ({ mode, client }: Session, signal: AbortSignal) {
   if (mode === 'tab') return undefined
-  const [report, alerts = []] = await Promise.all([
+  const [report, alerts = [], settings] = await Promise.all([
     unlessNotFound(client.replication({ signal })),
-    unlessNotFound(clientOf(historyApi, client.json, { signal }).activeAlerts())
+    unlessNotFound(clientOf(historyApi, client.json, { signal }).activeAlerts()),
+    unlessNotFound(clientOf(settingsApi, client.json, { signal }).settings())
   ])
-  return { report, alerts }
-}
-
-function WebPageWarning ({ session }: { readonly session: Session }): JSX.Element | null {
-  const [loaded] = useLoaded(
-    session,
-    'settings',
-    async (signal) => await unlessNotFound(clientOf(settingsApi, session.client.json, { signal }).settings())
-  )
-  const warning = valueOf(loaded)?.web_page_warning
-  return warning === undefined ? null : <Notice tone="warning">{warning}.</Notice>
+  return { report, alerts, settings }
 }
 
 export function OverviewView (
@@ -63,7 +55,7 @@ export function OverviewView (
     'member:changed'
   ])
   useInterval(reload, pollInterval)
-  const { report, alerts = [] } = valueOf(loaded) ?? {}
+  const { report, alerts = [], settings } = valueOf(loaded) ?? {}
   const raft = useRaft(session)
   const [dialog, setDialog] = useState<{ readonly machine: string | undefined }>()
   const [showsAccess, setShowsAccess] = useState(false)
@@ -72,7 +64,12 @@ export function OverviewView (
   const chosen = machines.find(({ id }) => id === dialog?.machine)
   const isReader = !mayChange(session)
   const isOperator = !isFollower({ report, isReader })
-  const tasks = tasksOf({ machines, inventory, report, alerts, raft, situation, isReader })
+  const minimumCopies = settings?.values.replication_factor_min
+  const tasks = [
+    ...tasksOf({ machines, inventory, report, alerts, raft, situation, isReader, minimumCopies }),
+    // An alert already reports an overdue job.
+    ...failedJobs(jobs.filter(({ overdue }) => !overdue))
+  ]
   // The task about a machine that is down says more than the headline's cause.
   const isCauseListed = tasks.some(({ title, action }) => action === 'replace' || title === headline.cause)
   const isEmpty = situation === undefined && inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
@@ -80,6 +77,9 @@ export function OverviewView (
     <div class="view overview">
       <Summary
         headline={isCauseListed ? { ...headline, cause: undefined } : headline}
+        unsteady={inventory?.without_steady_holder?.files
+          ? machines.filter(({ holdings }) => holdings?.steadiness !== undefined)
+          : []}
         isEmpty={isEmpty && isOperator}
         onAddMachine={isOperator ? () => open() : undefined}
       />
@@ -91,7 +91,7 @@ export function OverviewView (
           </p>
         </Notice>
       )}
-      {session.mode === 'remote' && <WebPageWarning session={session} />}
+      {settings?.web_page_warning !== undefined && <Notice tone="warning">{settings.web_page_warning}.</Notice>}
       <Attention session={session} tasks={tasks} onOpen={open} onChanged={reload} />
       {isEmpty && isOperator && (
         <FirstSteps machines={machines} hasAlerts={session.mode === 'remote'} onAddMachine={() => open()} />
@@ -127,7 +127,7 @@ export function OverviewView (
           </div>
         )}
       </details>
-      {dialog !== undefined && dialog.machine === undefined && <AddMachineDialog onClose={close} />}
+      {dialog !== undefined && dialog.machine === undefined && <AddMachineDialog session={session} onClose={close} />}
       {showsAccess && <AccessDialog session={session} onClose={() => setShowsAccess(false)} />}
       {chosen !== undefined && (
         <MachineDialog

@@ -2,8 +2,10 @@
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import type { PinRequest } from '../../../src/api/client.ts'
+import { unmetMinimumText } from '../../../src/features/alerts/problem-sources.ts'
 import type { PinOptions } from '../../../src/model/pin/pin.ts'
-import { Choice, Field } from '../ui/field.tsx'
+import type { Session } from '../session/session.ts'
+import { Choice, Field, Notice, useMembers } from '../ui/index.ts'
 
 export type Replication = 'default' | 'everywhere' | 'copies'
 
@@ -51,11 +53,14 @@ export function draftOf (pin: PinOptions): OptionsDraft {
 
 type Part<T> = { readonly value: T } | { readonly error: OptionsError }
 
+/** Refuses separators, so that `1.000` is not read as 1. */
+export const isWholeNumber = (text: string): boolean => /^\d+$/.test(text)
+
 function copiesOf ({ replication, min, max }: OptionsDraft): Part<readonly [number, number]> {
   if (replication === 'default') return { value: [0, 0] }
   if (replication === 'everywhere') return { value: [-1, -1] }
   const [low, high] = [Number(min), Number(max)]
-  if (!Number.isInteger(low) || !Number.isInteger(high) || low < 1 || high < 1) {
+  if (!isWholeNumber(min) || !isWholeNumber(max) || low < 1 || high < 1) {
     return { error: { field: 'copies', text: 'Enter a whole number of copies, 1 or more.' } }
   }
   return low > high
@@ -110,6 +115,7 @@ const choices: ReadonlyArray<readonly [Replication, string]> = [
 ]
 
 interface Props {
+  readonly session: Session
   readonly draft: OptionsDraft
   readonly onChange: (draft: OptionsDraft) => void
   readonly error?: OptionsError | undefined
@@ -122,7 +128,11 @@ interface Props {
   readonly hasMore?: boolean | undefined
 }
 
-export function CopiesFields ({ draft, onChange, error }: Pick<Props, 'draft' | 'onChange' | 'error'>): JSX.Element {
+export function CopiesFields (
+  { session, draft, onChange, error }: Pick<Props, 'session' | 'draft' | 'onChange' | 'error'>
+): JSX.Element {
+  const { servers } = useMembers(session)
+  const unmet = draft.replication === 'copies' ? unmetMinimumText(Number(draft.min), servers.length) : undefined
   return (
     <>
       <Choice
@@ -152,12 +162,13 @@ export function CopiesFields ({ draft, onChange, error }: Pick<Props, 'draft' | 
           />
         </div>
       )}
+      {unmet !== undefined && <Notice tone="warning">{unmet}</Notice>}
     </>
   )
 }
 
 export function OptionsFields (
-  { draft, onChange, error, open = false, namePlaceholder, hasName = true, hasMore = true }: Props
+  { session, draft, onChange, error, open = false, namePlaceholder, hasName = true, hasMore = true }: Props
 ): JSX.Element {
   const id = useId()
   const set = (change: Partial<OptionsDraft>): void => {
@@ -177,7 +188,9 @@ export function OptionsFields (
           placeholder={namePlaceholder}
         />
       )}
-      <CopiesFields draft={draft} onChange={onChange} error={error} />
+      {session.account === undefined && (
+        <CopiesFields session={session} draft={draft} onChange={onChange} error={error} />
+      )}
       <details
         class="more"
         hidden={!hasMore}

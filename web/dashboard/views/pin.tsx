@@ -17,8 +17,9 @@ import { hrefOf, redirect, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Button, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
+import { useRefusedDrops } from './add/drop.tsx'
 import { KeyNotice } from './name/key-notice.tsx'
-import { PinContent } from './pin/content.tsx'
+import { type Focus, noFocus, PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
 import { hasRetryableError, usePinDetails } from './pin/details.ts'
 import { PinHolders, useCopies } from './pin/holders.tsx'
@@ -63,7 +64,12 @@ function NotPinned (
 }
 
 function Actions (
-  { session, pin, details }: { readonly session: Session, readonly pin: Pin, readonly details: PinDetails }
+  { session, pin, details, selected }: {
+    readonly session: Session,
+    readonly pin: Pin,
+    readonly details: PinDetails,
+    readonly selected: readonly string[]
+  }
 ): JSX.Element {
   const [editing, setEditing] = useState(false)
   const [busy, setBusy] = useState(false)
@@ -86,7 +92,13 @@ function Actions (
       {mayChange(session) && (
         <>
           {(markInMetadata(pin.metadata) === undefined || isShared(pin)) && (
-            <ShareButton session={session} pin={pin} onChange={details.reload} />
+            <ShareButton
+              session={session}
+              file={{ cid, name: pin.name }}
+              isPublic={isShared(pin)}
+              selected={selected}
+              onChange={details.reload}
+            />
           )}
           <Button
             icon="settings"
@@ -125,7 +137,12 @@ function Actions (
 }
 
 function Body (
-  { session, cid, details }: { readonly session: Session, readonly cid: string, readonly details: PinDetails }
+  { session, cid, details, onFocus }: {
+    readonly session: Session,
+    readonly cid: string,
+    readonly details: PinDetails,
+    readonly onFocus: (focus: Focus) => void
+  }
 ): JSX.Element {
   const { pin, statuses, progress, reload } = details
   const { keys, revision } = useChanges(keyringOf(session))
@@ -141,7 +158,7 @@ function Body (
   const hrefOfPlain = (path: Path): string => hrefOfPath(cid, keys.storedPath(mark, path))
   return (
     <>
-      <KeyNotice session={session} version={mark} />
+      <KeyNotice session={session} version={mark} root={cid} />
       <div class="pin-columns">
         <PinContent
           // Drop everything that was read with another key.
@@ -149,8 +166,8 @@ function Body (
           reader={keys.readerOf(mark)}
           path={keys.plainPath(mark, stored)}
           session={session}
-          pin={pin.value}
-          statuses={statuses}
+          held={{ pin: pin.value, statuses }}
+          onFocus={onFocus}
           root={cid}
           rootName={pin.value.name || cid.slice(-12)}
           hrefOf={hrefOfPlain}
@@ -178,6 +195,10 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
   const details = usePinDetails(session, cid)
   const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
   const path = parsePath(useRoute().query['path'])
+  const [focus, setFocus] = useState(noFocus)
+  useRefusedDrops(
+    pin && markInMetadata(pin.metadata) && 'this encrypted content is fixed. Open an encrypted folder that you can edit'
+  )
   useEscapeUp(session, path, (to) => hrefOfPath(cid, to))
   // If the pin is a version of a name, redirect to the name's page. That page omits the folder that wraps the version's
   // content, so drop the first segment of the path.
@@ -189,9 +210,11 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
   return (
     <div class="view">
       <PageHead session={session} title={pin === undefined || pin.name === '' ? 'File' : pin.name} cid={cid}>
-        {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} details={details} />}
+        {pin !== undefined && !details.isGone && (
+          <Actions session={session} pin={pin} details={details} selected={focus.selected} />
+        )}
       </PageHead>
-      <Body session={session} cid={cid} details={details} />
+      <Body session={session} cid={cid} details={details} onFocus={setFocus} />
     </div>
   )
 }

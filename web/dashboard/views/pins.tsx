@@ -7,7 +7,17 @@ import { pinListOf } from '../pin-list/pin-list.ts'
 import { hrefWith, parseRoute, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, ErrorState, formatBytes, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
+import {
+  Button,
+  ErrorState,
+  formatBytes,
+  formatCount,
+  LinkButton,
+  Loading,
+  plural,
+  useChanges,
+  useWhyOffline
+} from '../ui/index.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { stageAndShow } from './add/drop.tsx'
 import { PickButton } from './add/pick-button.tsx'
@@ -15,11 +25,11 @@ import { NoMatches, NoPins } from './pins/empty.tsx'
 import { PinFilters, SearchBox } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
 import { loadedText, MorePages, OfflineList } from './pins/pages.tsx'
-import { RemovedView } from './pins/removed.tsx'
 import { SelectionBar } from './pins/selection.tsx'
 import '../styles/pins.css'
 
 const FolderResults = lazy(async () => (await import('./pins/folder-results.tsx')).FolderResults)
+const RemovedView = lazy(async () => (await import('./removed/removed.tsx')).RemovedView)
 const NewFolderDialog = lazy(async () => (await import('./pins/new-folder.tsx')).NewFolderDialog)
 
 /** Returns the number and the size of the listed files, such as `40 of 5,012 items, 1.2 GB`. */
@@ -69,10 +79,11 @@ function Body ({ session, list }: { readonly session: Session, readonly list: Pi
 
 function CreateButtons ({ session }: { readonly session: Session }): JSX.Element {
   const [isCreating, setCreating] = useState(false)
+  const blocked = useWhyOffline(session)
   return (
     <div class="view-actions pins-create">
       <PickButton kind="upload" onItems={stageAndShow}>Upload</PickButton>
-      <Button icon="add" onClick={() => setCreating(true)}>New folder</Button>
+      <Button icon="add" blocked={blocked} onClick={() => setCreating(true)}>New folder</Button>
       {isCreating && <NewFolderDialog session={session} onClose={() => setCreating(false)} />}
     </div>
   )

@@ -5,10 +5,8 @@ import type { WebPeer } from '../../web-peer.ts'
 import { explainError } from '../problem.ts'
 import { hrefOf } from '../route.ts'
 import type { Session } from '../session/session.ts'
-import { useTheme } from '../theme.ts'
+import { ActionButton } from '../ui/action-button.tsx'
 import {
-  Button,
-  Choice,
   confirm,
   CopyText,
   ErrorState,
@@ -17,11 +15,13 @@ import {
   Loading,
   Notice,
   Panel,
-  toastError,
   useLoaded,
   ViewHead
 } from '../ui/index.ts'
 import { withCode } from '../ui/with-code.tsx'
+import { Appearance } from './settings/appearance.tsx'
+import { DeviceName } from './settings/device-name.tsx'
+import { leave } from './settings/leave.tsx'
 import { PeerSettings } from './settings/peer-settings.tsx'
 import { StoragePanel } from './storage.tsx'
 
@@ -129,29 +129,12 @@ function ConnectionPanel ({ session }: { readonly session: Session }): JSX.Eleme
   )
 }
 
-async function leave (session: Session): Promise<void> {
-  const isTab = session.mode === 'tab'
-  const isConfirmed = await confirm(
-    isTab
-      ? {
-        title: `Leave ${session.title}?`,
-        text:
-          'This deletes the cluster secret, this machine’s identity and all stored content from this browser. The cluster’s files are not affected.',
-        action: 'Leave and delete',
-        danger: true
-      }
-      : { title: 'Log out?', text: 'This clears the saved address and credentials.', action: 'Log out' }
-  )
-  if (!isConfirmed) return
-  try {
-    await session.leave()
-  } catch (error) {
-    toastError(isTab ? 'Could not leave the cluster' : 'Could not log out', error)
-  }
+async function logOut (session: Session): Promise<void> {
+  const text = 'This clears the saved address and credentials.'
+  if (await confirm({ title: 'Log out?', text, action: 'Log out' })) await session.leave()
 }
 
 export function SettingsView ({ session }: { readonly session: Session }): JSX.Element {
-  const [theme, setTheme] = useTheme()
   const [renames, setRenames] = useState(0)
   const isTab = session.mode === 'tab'
   return (
@@ -164,18 +147,12 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
               These are the settings of this browser. To change the storage limit, repair, alerts or API tokens of a
               server, open that server’s dashboard.
             </Notice>
+            <DeviceName session={session} onRenamed={() => setRenames(renames + 1)} />
             <StoragePanel session={session} />
           </>
         )
         : <PeerSettings session={session} onRenamed={() => setRenames(renames + 1)} />}
-      <Panel title="Appearance">
-        <Choice
-          label="Theme"
-          value={theme}
-          options={[['system', 'System'], ['light', 'Light'], ['dark', 'Dark']]}
-          onChange={setTheme}
-        />
-      </Panel>
+      <Appearance />
       <ConnectionPanel key={renames} session={session} />
       <Panel title={isTab ? 'Membership' : 'Session'}>
         <Notice>
@@ -185,15 +162,13 @@ export function SettingsView ({ session }: { readonly session: Session }): JSX.E
         </Notice>
         <div class="view-actions">
           <LinkButton href={hrefOf('connect')} icon="server">Switch machine</LinkButton>
-          <Button
-            tone={isTab ? 'danger' : 'plain'}
-            icon="leave"
-            onClick={() => {
-              void leave(session)
-            }}
-          >
-            {isTab ? 'Leave the cluster' : 'Log out'}
-          </Button>
+          {isTab
+            ? (
+              <ActionButton tone="danger" icon="leave" verb="leave the cluster" run={async () => await leave(session)}>
+                Leave the cluster
+              </ActionButton>
+            )
+            : <ActionButton icon="leave" verb="log out" run={async () => await logOut(session)}>Log out</ActionButton>}
         </div>
       </Panel>
     </div>

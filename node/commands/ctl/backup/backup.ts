@@ -5,6 +5,7 @@ import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
 import type { BackupFile } from '../../../../src/features/backup/archive.ts'
 import { backupFileOf } from '../../../../src/features/backup/back-up.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
@@ -22,7 +23,7 @@ import { humanBytes } from '../format/humanize.ts'
 import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { resolveCids } from '../lookup/resolve.ts'
 import { snapshotFlag } from './backup-flags.ts'
-import { copyFiles } from './copy-files.ts'
+import { copyFiles, offlineServers } from './copy-files.ts'
 import { withStatus } from './each-file.ts'
 import { requireJobBackup } from './job-guards.ts'
 import { compareSizes, isMuchLarger, labelOf, longestOf } from './snapshots.ts'
@@ -102,7 +103,7 @@ async function write (context: Context, folder: string, names: readonly string[]
     }
   }
   const markForJob = await requireJobBackup(context, folder, cids)
-  const { copied: { versions, skipped, absent }, loss, ...result } = await withArchive(
+  const { copied: { versions, skipped, absent, firstFailed }, loss, ...result } = await withArchive(
     folder,
     'write',
     context,
@@ -154,10 +155,13 @@ async function write (context: Context, folder: string, names: readonly string[]
   if (loss !== undefined) throw loss
   const failed = result.incomplete - skipped.length
   if (failed > 0) {
+    const first = firstFailed === undefined ? '' : `${failed === 1 ? ':' : ', such as'} ${printable(firstFailed)}`
+    const offline = await offlineServers(context) ?? []
+    const remedy = offline.length === 0 ? `Check "${program} status"` : `Start ${printable(shortList(offline))}`
     throw new Error(
       `${
         versions.failed.withVerb(context, failed, ['is', 'are'])
-      } incomplete. Check "${program} status", and run the backup again`
+      } incomplete${first}. ${remedy}, and run the backup again`
     )
   }
   if (doubt !== undefined) throw new Error(`files may be missing, because ${doubt}, and run the backup again`)

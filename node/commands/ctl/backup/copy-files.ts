@@ -1,5 +1,6 @@
 /** Copies the files of a list into a backup, and sets those apart whose content no machine has. */
 import { checkFiles } from '../../../../src/api/client/verdict.ts'
+import { machineName } from '../../../../src/cluster/members/machine-name.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/features/backup/archive.ts'
 import { backUpFile, backUpRoots } from '../../../../src/features/backup/back-up.ts'
 import { isOutdated } from '../../../../src/features/repair/reconciler/report.ts'
@@ -30,10 +31,10 @@ async function presenceOf ({ client, signal }: Caller, { cid }: Pin): Promise<'p
   return reasons.length > 0 && reasons.every((each) => each === 'fetching' || each === 'error') ? 'absent' : 'unknown'
 }
 
-/** A server that is offline may have content of which it is not a holder. */
-async function areServersOnline (caller: Caller): Promise<boolean> {
+/** Returns the names of the servers that are not online, or undefined if that is unknown. */
+export async function offlineServers (caller: Caller): Promise<readonly string[] | undefined> {
   const members = await loadMembers(caller).catch(() => caller.signal.throwIfAborted())
-  return members?.every(({ state, isTab }) => isTab || state === 'present') ?? false
+  return members?.flatMap(({ id, name, state, isTab }) => isTab || state === 'present' ? [] : machineName(id, name))
 }
 
 export interface Copied extends Tally {
@@ -67,7 +68,8 @@ export async function copyFiles (
         await backUpFile(file, first, archive, { signal })
       } catch (error) {
         if (!(error instanceof IncompleteFileError)) throw error
-        if (await presenceOf(caller, file.pin) === 'absent' && await areServersOnline(caller)) {
+        // A server that is offline may have content of which it is not a holder.
+        if (await presenceOf(caller, file.pin) === 'absent' && (await offlineServers(caller))?.length === 0) {
           record.set(file.pin.cid.toString(), 'found')
           absent.push(file.pin)
           throw new SkippedFileError()

@@ -47,6 +47,8 @@ export interface Tally {
   done: number
   /** The CIDs of the files that failed. */
   readonly failed: string[]
+  /** The title of the first of them. */
+  firstFailed?: string
   /** The CIDs of the files that were skipped. */
   readonly skipped: string[]
   readonly versions: { readonly done: VersionCount, readonly failed: VersionCount }
@@ -119,6 +121,7 @@ export async function forEachFile (
               }
               if (!(error instanceof IncompleteFileError)) throw error
               report(`${labelOf(file.pin)}: ${error.message}`)
+              tally.firstFailed ??= labelOf(file.pin)
               tally.failed.push(file.pin.cid.toString())
               versions.failed.add(file.pin)
             }

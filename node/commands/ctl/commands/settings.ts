@@ -5,10 +5,12 @@ import { heartbeatText } from '../../../../src/api/overview/notifications.ts'
 import type { Json } from '../../../../src/base/encoding/go/json.ts'
 import { rateText } from '../../../../src/base/input/rate.ts'
 import type { SettingChanges, SettingName, Settings } from '../../../../src/config/settings/types.ts'
+import { unmetMinimumText } from '../../../../src/features/alerts/problem-sources.ts'
 import { copiesFlag, copiesText, parseCopies } from '../../copies.ts'
 import { command, UsageError } from '../command.ts'
 import { parseHosts, urlOf } from '../endpoints.ts'
 import { humanBytes, humanTime } from '../format/humanize.ts'
+import { loadMembers } from '../overview.ts'
 
 function copiesOf (text: string): SettingChanges {
   const [min, max] = parseCopies(text)
@@ -146,6 +148,11 @@ The limits do not apply to pings, changes to the list of files, audits, the APIs
     }, {})
     const settings = await clientOf(settingsApi, client, { signal }).settingsChange({ body: changes })
     await out.value<Json>(settings, formatSettings)
+    if (changes.replication_factor_min !== undefined) {
+      const servers = (await loadMembers({ client, signal }))?.filter(({ isTab }) => !isTab).length ?? 0
+      const cause = unmetMinimumText(settings.values.replication_factor_min, servers)
+      if (cause !== undefined) err(`warning: new files cannot be added until more machines join. ${cause}\n`)
+    }
     if (changes.repair === true) {
       const legacy = ' Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.'
       err(`Turn repair on for every trusted server.${settings.has_legacy_peers === false ? '' : legacy}\n`)

@@ -10,7 +10,7 @@ import { formatBytes } from '../../../../src/base/encoding/format-number.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
-import { readSize } from '../../../../src/base/input/size.ts'
+import { readSize, sizeProblem } from '../../../../src/base/input/size.ts'
 import { prefixOfOwner, versionPrefix } from '../../../../src/content/versions/syntax.ts'
 import { type Customer, customerJson } from '../../../../src/features/customers/views.ts'
 import { limitsOf } from '../../../../src/features/publishing/account-limits.ts'
@@ -43,9 +43,8 @@ const limitFlag = (kind: 'size' | 'n', help: string): Flag<number | null | undef
       ? Number(text)
       : undefined
     if (value !== undefined) return value
-    throw new UsageError(
-      `--${name} must be ${kind === 'size' ? 'a size such as 10GB' : 'a whole number'}, or "default"`
-    )
+    const rule = `must be ${kind === 'size' ? 'a size such as 10GB' : 'a whole number'}, or "default"`
+    throw new UsageError(`--${name} ${sizeProblem(text) ?? rule}`)
   }
 })
 

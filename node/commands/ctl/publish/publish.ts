@@ -1,7 +1,7 @@
 /** `pinswarm publish`. */
 import { existsSync } from 'node:fs'
 import { CodedError } from '../../../../src/base/error-codes.ts'
-import { readSize } from '../../../../src/base/input/size.ts'
+import { readSize, sizeProblem } from '../../../../src/base/input/size.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { dagSize } from '../../../../src/content/ipfs/dag/dag-size.ts'
 import { parsePath, resolvePath } from '../../../../src/content/ipfs/dag/resolve.ts'
@@ -96,7 +96,7 @@ async function publishPath (context: PublishContext, name: string, given: string
   }
   const maxSize = readSize(flags.maxSize ?? '')
   if (flags.maxSize !== undefined && maxSize === undefined) {
-    throw new UsageError('--max-size must be a size, such as 500MB')
+    throw new UsageError(`--max-size ${sizeProblem(flags.maxSize) ?? 'must be a size, such as 500MB'}`)
   }
   const before = await readBefore(context, name, flags.share)
   checkReadable(context, before)

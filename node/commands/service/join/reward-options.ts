@@ -1,5 +1,5 @@
 /** Parses a node owner's reward options for `join`: the storage offered and the payout address. */
-import { readSize } from '../../../../src/base/input/size.ts'
+import { readSize, sizeProblem } from '../../../../src/base/input/size.ts'
 import type { Offer } from '../../../../src/config/joined.ts'
 import { checkNewAddress } from '../../../../src/features/rewards/address-check.ts'
 import { readAddress } from '../../../../src/features/rewards/address.ts'
@@ -21,7 +21,8 @@ export function readOffer ({ payTo, maxStorage }: OfferFlags, payer: string | un
   }
   const bytes = maxStorage === undefined ? undefined : readSize(maxStorage) ?? 0
   if (bytes !== undefined && bytes < minStorage) {
-    throw new Error(`invalid --max-storage ${JSON.stringify(maxStorage)}: expected at least 1MB, such as 500GB`)
+    const problem = sizeProblem(maxStorage ?? '') ?? 'expected at least 1MB, such as 500GB'
+    throw new Error(`invalid --max-storage ${JSON.stringify(maxStorage)}: ${problem}`)
   }
   const address = payTo === undefined ? undefined : readAddress(payTo)
   if (address !== undefined) checkNewAddress(address)

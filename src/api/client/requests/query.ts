@@ -23,6 +23,7 @@ export type AddRequest =
     | 'size'
     | 'keepOptions'
     | 'keepName'
+    | 'keepCopies'
     | 'preserveMode'
     | 'preserveMtime'
     | 'onExisting'
@@ -74,6 +75,7 @@ export const addQuery = (add: AddRequest): URLSearchParams => new URLSearchParam
     ['size', add.size?.toString()],
     ['keep-options', add.keepOptions?.toString()],
     ['keep-name', add.keepName?.toString()],
+    ['keep-copies', add.keepCopies?.toString()],
     ['report-existing', add.onExisting && 'true'],
     ['preserve-mode', add.preserveMode?.toString()],
     ['preserve-mtime', add.preserveMtime?.toString()],

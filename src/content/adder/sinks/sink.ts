@@ -32,8 +32,8 @@ export const noSink: BlockSink = {
   abort: async () => {}
 }
 
-export const keepOf = ({ keepOptions = true, keepName, restrict }: AddOptions): KeepOptions | undefined =>
-  keepOptions ? { keepName, restrict } : undefined
+export const keepOf = ({ keepOptions = true, keepName, keepCopies, restrict }: AddOptions): KeepOptions | undefined =>
+  keepOptions ? { keepName, keepCopies, restrict } : undefined
 
 /** Describes the pin that content had before an add. */
 export const existingPin = (

@@ -2,7 +2,7 @@
 import { bytesOfName } from '../../../base/encoding/file-names.ts'
 
 /** The limit of most file systems for a file name, in bytes. */
-const maxNameBytes = 255
+export const maxNameBytes = 255
 
 export interface CopyLabel {
   readonly author: string

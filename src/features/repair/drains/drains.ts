@@ -23,7 +23,7 @@ import {
   DrainRefusedError,
   type DrainRemovalComponents,
   enableRepair,
-  firstCids,
+  firstTitles,
   removeSafely,
   requireOtherReplicas
 } from './removal.ts'
@@ -223,7 +223,7 @@ export class Drains implements Startable {
    * Relies on the statuses that other holders report, because revoking a peer cannot wait until all copies are hashed.
    */
   async lastReplicasOn (peer: PeerId, options: AbortOptions): Promise<string> {
-    return await firstCids(new DrainSurvey(this.#components, peer, options).lastReplicas())
+    return await firstTitles(this.#components, new DrainSurvey(this.#components, peer, options).lastReplicas())
   }
 
   /** Records that a revoked peer was removed, which starts the replacement of its replicas. */

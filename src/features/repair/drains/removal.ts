@@ -1,5 +1,6 @@
 /** Removes a peer without losing content: refuses an unsafe removal, and drains the peer after a safe one. */
 import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
 import { raceSignal } from '../../../base/async/signals.ts'
 import { type AbortOptions, errorText } from '../../../base/component.ts'
 import type { ErrorCode } from '../../../base/error-codes.ts'
@@ -7,6 +8,7 @@ import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
 import type { Reachability } from '../../../cluster/members/reachability.ts'
 import type { RemoveOptions } from '../../../cluster/types.ts'
+import { withoutVersionPrefix } from '../../../content/versions/syntax.ts'
 import { enableRepairCommand } from '../problems.ts'
 import type { DrainEvidence } from './evidence.ts'
 import type { DrainState } from './records.ts'
@@ -41,15 +43,18 @@ const maxNamed = 3
 const maxRounds = 5
 export const enableRepair = `run "${enableRepairCommand}"`
 
-export async function firstCids (
+/** Lists the first few pins by their names, or by their CIDs if they have none. */
+export async function firstTitles (
+  { consensus: { log: { pinset } } }: Pick<SurveyComponents, 'consensus'>,
   pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]
 ): Promise<string> {
-  const cids: string[] = []
+  const titles = new Set<string>()
   for await (const { cid } of pins) {
-    if (cids.length === maxNamed) return `${cids.join(', ')} and more files`
-    cids.push(cid)
+    if (titles.size === maxNamed) return `${[...titles].join(', ')} and more files`
+    const { name = '' } = await pinset.get(CID.parse(cid)) ?? {}
+    titles.add(name === '' ? cid : `${JSON.stringify(withoutVersionPrefix(name))} (${cid})`)
   }
-  return cids.join(', ')
+  return [...titles].join(', ')
 }
 
 /**
@@ -107,7 +112,7 @@ async function refuseIfAny (
   peer: PeerId,
   lastReplicas: AsyncIterable<BlockedPin> | readonly BlockedPin[]
 ): Promise<void> {
-  const last = await firstCids(lastReplicas)
+  const last = await firstTitles(components, lastReplicas)
   if (last === '') return
   const id = peer.toString()
   const remedy = components.repairs()
@@ -132,7 +137,7 @@ export async function removeSafely (
   const isRunning = await survey.isRunning()
   if (isRunning && !force) {
     if (!await hasChangesOf(components, peer, options) || await components.lacksChanges()) throw unknownPins(peer)
-    const allocated = repairs ? await firstCids(survey.allocated()) : ''
+    const allocated = repairs ? await firstTitles(components, survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(
         `machine ${id} is running and still holds ${allocated}. Run "pinswarm peers drain --wait ${id}" first. To remove the machine now, at the risk of losing content, use "pinswarm peers rm --force ${id}"`

@@ -69,6 +69,8 @@ export interface InventoryPeer extends FileTotal {
   readonly problem: 'offline' | 'unresponsive' | 'unverified' | null
   /** True if it is `unresponsive` because its disk or its IPFS node does not work. Absent before 0.6.0. */
   readonly storage_failed?: boolean | undefined
+  /** True if it was removed or revoked. Absent before 0.8.0. */
+  readonly removed?: boolean | undefined
   /** Absent if it is steady, on a follower, and before 0.7.0. */
   readonly steadiness?: 'new' | 'unsteady' | undefined
   /** When its last ping arrived, in RFC 3339. Null if none is recorded. */

@@ -1,9 +1,9 @@
 /** The Add view: uploads files and folders, or pins existing content by CID. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
-import { publishUpload } from '../../name-changes.ts'
+import { fullName } from '../../session/account.ts'
 import type { Session } from '../../session/session.ts'
 import {
   Button,
@@ -20,6 +20,7 @@ import {
 import { clashIn } from '../../uploads/name-clashes.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
 import { uploadsOf } from '../../uploads/uploads.ts'
+import { publishUpload } from '../name-uploads.ts'
 import type { OptionsError } from '../pin-options.tsx'
 import { emptyOptions, OptionsFields, requestFrom } from '../pin-options.tsx'
 import { stage, useStaged } from './drop.tsx'
@@ -86,8 +87,20 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
   // Offers the name field only if the upload creates a single pin, because several pins with one name would be
   // indistinguishable.
   const hasName = items.length === 1 || isFolder
-  const isPublished = hasName && keepsVersions
-  const publishedName = draft.name.trim() || namesTogether(items.map((item) => item.title))
+  // All content of a customer is published under names.
+  const isCustomer = session.account !== undefined
+  const isPublished = isCustomer || (hasName && keepsVersions)
+  const publishedName = fullName(session, draft.name.trim() || namesTogether(items.map((item) => item.title)))
+  const actions = useRef<HTMLDivElement>(null)
+  useEffect(() => void actions.current?.scrollIntoView({ block: 'nearest' }), [items.length])
+  const clear = (): void => {
+    stage([])
+    setKeepsVersions(false)
+    setDraft(emptyOptions)
+    setError(undefined)
+    setClash(undefined)
+    setFailure(undefined)
+  }
   const add = async (event: Event): Promise<void> => {
     event.preventDefault()
     const parsed = requestFrom(isPublished ? { ...draft, expires: '', metadata: '' } : draft)
@@ -98,24 +111,19 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
     if (found !== undefined) return
     const uploads = uploadsOf(session)
     const name = hasName ? parsed.request.name ?? '' : ''
-    const request = { ...parsed.request, keepName: name === '' }
+    const { request } = parsed
     const title = name === '' ? namesTogether(items.map((item) => item.title)) : name
-    if (isPublished && items[0] !== undefined) {
+    if (isPublished) {
       const { replicationFactorMin, replicationFactorMax } = request
-      const item = isFolder ? together(items, title) : unwrapped(items[0])
-      if (
-        !await publishUpload(session, parseName(name || item.title), item, {
-          replicationFactorMin,
-          replicationFactorMax
-        })
-      ) return
+      for (const [at, item] of (isFolder ? [together(items, title)] : items.map(unwrapped)).entries()) {
+        const target = parseName(fullName(session, name || item.title))
+        const isQueued = await publishUpload(session, target, item, { replicationFactorMin, replicationFactorMax })
+        if (!isQueued) return stage(items.slice(at))
+      }
     } else if (isFolder) {
       uploads.add(together(items, title), { ...request, name: title, wrapWithDirectory: true })
     } else for (const item of items) uploads.add(item, { ...request, name: name === '' ? item.title : name })
-    stage([])
-    setKeepsVersions(false)
-    setDraft(emptyOptions)
-    setError(undefined)
+    clear()
   }
   return (
     <Panel title="Files and folders">
@@ -124,7 +132,9 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
           setItems([...items, ...chosen])
         }}
       />
-      {isPublished ? <NameReadersNote session={session} name={publishedName} /> : <ReadersNote session={session} />}
+      {isPublished && hasName
+        ? <NameReadersNote session={session} name={publishedName} />
+        : <ReadersNote session={session} />}
       {items.length > 0 && (
         <form
           class="form"
@@ -152,7 +162,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
             />
           )}
           {clash !== undefined && <p class="upload-error" role="alert">{clash}</p>}
-          {hasName && (
+          {hasName && !isCustomer && (
             <Checkbox
               label="Publish under a name"
               checked={keepsVersions}
@@ -167,23 +177,19 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
               setError(undefined)
             }}
             error={error}
+            session={session}
             hasMore={!isPublished}
             hasName={hasName}
             namePlaceholder={isFolder ? 'Name for the folder' : 'Defaults to the file name'}
           />
           {failure !== undefined && <Failure what="Could not add" error={failure} />}
-          <div class="form-actions">
+          <div class="form-actions staged-actions" ref={actions}>
             <Button type="submit" tone="primary">
-              {isPublished ? 'Publish' : 'Add'}{' '}
+              {isPublished && !isCustomer ? 'Publish' : 'Add'}{' '}
               {items.length === 1 ? items[0]?.title ?? '' : plural(items.length, 'item')}
             </Button>
-            <Button
-              onClick={() => {
-                setItems([])
-              }}
-            >
-              Clear
-            </Button>
+            <Button onClick={clear}>Clear</Button>
+            <span class="muted">Not uploaded yet</span>
           </div>
         </form>
       )}
@@ -195,10 +201,13 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
 export function AddView ({ session }: { readonly session: Session }): JSX.Element {
   return (
     <div class="view">
-      <ViewHead title="Add" note="Upload files, or pin content that is already on IPFS." />
+      <ViewHead
+        title="Add"
+        note={session.account ? undefined : 'Upload files, or pin content that is already on IPFS.'}
+      />
       <div class="add-columns">
         <FilesForm session={session} />
-        <PinForm session={session} />
+        {session.account === undefined && <PinForm session={session} />}
       </div>
     </div>
   )

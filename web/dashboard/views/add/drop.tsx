@@ -38,27 +38,38 @@ export function stageAndShow (items: readonly UploadItem[]): void {
 }
 
 interface DropTarget {
-  readonly title: string
+  /** Undefined if the files are refused. */
+  readonly title?: string
   readonly onItems: (items: readonly UploadItem[]) => void
 }
 
-let target: DropTarget | undefined
+const targets: Partial<Record<'item' | 'page', DropTarget>> = {}
+const currentTarget = (): DropTarget | undefined => targets.item ?? targets.page
 
-/** Sends dropped files to `given` instead of the Add view, for as long as the calling component is mounted. */
-export function useDropTarget (given: DropTarget): void {
+/**
+ * Sends dropped files to `given` instead of the Add view, for as long as the calling component is mounted. The target of
+ * the open item takes precedence over that of its page.
+ */
+export function useDropTarget (given: DropTarget | undefined, level: keyof typeof targets = 'item'): void {
   useLayoutEffect(() => {
-    target = given
+    if (given === undefined) return undefined
+    targets[level] = given
     return () => {
-      if (target === given) target = undefined
+      if (targets[level] === given) delete targets[level]
     }
   })
+}
+
+/** Refuses the files that are dropped on a page, unless its open item takes them. The Add view would not encrypt them. */
+export function useRefusedDrops (reason: string | undefined): void {
+  useDropTarget(reason === undefined ? undefined : { onItems: () => toastError('Could not add', reason) }, 'page')
 }
 
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true
 
 async function stageDropped (transfer: DataTransfer): Promise<void> {
   // Capture the target now, because the user may open another page while a large folder is being read.
-  const receiver = target
+  const receiver = currentTarget()
   try {
     const items = await itemsOf(transfer)
     if (receiver !== undefined) return receiver.onItems(items)
@@ -66,6 +77,11 @@ async function stageDropped (transfer: DataTransfer): Promise<void> {
   } catch (error) {
     toastError('Could not read the dropped files', error)
   }
+}
+
+function veilText (target: DropTarget | undefined): string {
+  if (target === undefined) return 'Drop files to add them'
+  return target.title === undefined ? 'Files cannot be added here' : `Drop files to add them to “${target.title}”`
 }
 
 /** Handles drops on the page and shows an overlay while files are dragged over it. */
@@ -101,7 +117,7 @@ export function AddDrop (): JSX.Element | null {
       <div class="drop-veil">
         <div>
           <Icon name="upload" size={32} />
-          <p>Drop files to add them{target !== undefined && ` to “${target.title}”`}</p>
+          <p>{veilText(currentTarget())}</p>
         </div>
       </div>
     )

@@ -123,6 +123,7 @@ export function PinForm ({ session }: { readonly session: Session }): JSX.Elemen
               />
             )}
           <OptionsFields
+            session={session}
             draft={draft}
             onChange={(next) => {
               setDraft(next)

@@ -9,6 +9,17 @@ import { Notice, useLoaded, valueOf } from '../../ui/index.ts'
 import { useRewards } from '../rewards.tsx'
 
 export function ReadersNote ({ session }: { readonly session: Session }): JSX.Element | null {
+  if (session.account === undefined) return <MembersNote session={session} />
+  return (
+    <p class="field-note">
+      {session.account.state.requiresEncryption === true
+        ? 'This page encrypts new files with your key before it sends them.'
+        : 'Not encrypted: whoever stores the files for this service can read what you add here.'}
+    </p>
+  )
+}
+
+function MembersNote ({ session }: { readonly session: Session }): JSX.Element | null {
   const rewards = useRewards(session)
   if (valueOf(rewards) !== undefined) {
     return (

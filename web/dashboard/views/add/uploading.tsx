@@ -2,9 +2,12 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Session } from '../../session/session.ts'
+import { waitingFilesOf } from '../../session/waiting-files.ts'
 import { plural, toast, useChanges } from '../../ui/index.ts'
+import { dismissToast } from '../../ui/toast.tsx'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
-import { isActive, uploadsOf } from '../../uploads/uploads.ts'
+import { isActive, isRepeated, uploadsOf } from '../../uploads/uploads.ts'
+import { useStaged } from './drop.tsx'
 
 /** Returns the session's uploads and re-renders when they change. */
 export const useUploads = (session: Session): Uploads => useChanges(uploadsOf(session))
@@ -21,7 +24,8 @@ export function percentOf (latest: readonly Upload[]): number {
 
 /** Returns the toast message that summarizes how the most recent uploads ended. */
 export function endText (
-  latest: readonly Upload[]
+  latest: readonly Upload[],
+  waiting: Pick<ReadonlySet<string>, 'has'> = new Set()
 ): { readonly text: string, readonly tone: 'note' | 'error' } | undefined {
   const failed = latest.filter(({ state }) => state.kind === 'failed')
   const [only] = latest
@@ -34,7 +38,14 @@ export function endText (
       tone: 'error'
     }
   }
-  return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'item')}`, tone: 'note' }
+  const [title, verb] = latest.length === 1 ? [only.title, 'was'] : [plural(latest.length, 'item'), 'were']
+  if (latest.some(({ state }) => state.kind === 'done' && waiting.has(state.cid))) {
+    return { text: `${title} ${verb} saved in this browser, and not on a server yet`, tone: 'note' }
+  }
+  if (latest.every(isRepeated)) return { text: `Nothing was added: ${title} ${verb} already stored`, tone: 'note' }
+  const skipped = latest.reduce((sum, { state }) => sum + (state.kind === 'done' ? state.skipped ?? 0 : 0), 0)
+  const note = skipped === 0 ? '' : `, except for ${plural(skipped, 'file')} that the folder already had`
+  return { text: `Added ${title}${note}`, tone: 'note' }
 }
 
 /**
@@ -45,13 +56,22 @@ export function Uploading (
   { session, isShown }: { readonly session: Session, readonly isShown: boolean }
 ): JSX.Element | null {
   const { isBusy, latest } = useUploads(session)
+  const [staged] = useStaged()
   const [wasBusy, setWasBusy] = useState(isBusy)
   useEffect(() => {
     setWasBusy(isBusy)
-    const end = wasBusy && !isBusy && !isShown ? endText(latest) : undefined
-    if (end !== undefined) toast(end)
+    if (isBusy) dismissToast('uploads')
+    const end = wasBusy && !isBusy && !isShown ? endText(latest, waitingFilesOf(session).files) : undefined
+    if (end !== undefined) toast({ ...end, subject: 'uploads' })
   }, [isBusy])
-  if (!isBusy) return null
+  if (!isBusy) {
+    return staged.length === 0 ? null : (
+      <span class="nav-mark paused num">
+        <span class="sr-only">, not uploaded yet: </span>
+        {staged.length}
+      </span>
+    )
+  }
   const isPaused = latest.filter(isActive).some(({ state }) => state.kind === 'paused')
   return (
     <span class={isPaused ? 'nav-mark paused num' : 'nav-mark num'}>

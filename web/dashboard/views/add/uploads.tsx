@@ -1,42 +1,64 @@
 /** The list of uploads and their progress. */
 import type { JSX } from 'preact'
 import { keptExpiryReason } from '../../../../src/model/pin/kept-options.ts'
+import { capitalized, nameTitle } from '../../format.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
-import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Notice, plural, Progress } from '../../ui/index.ts'
+import { waitingFilesOf } from '../../session/waiting-files.ts'
+import {
+  Badge,
+  Button,
+  formatBytes,
+  formatCount,
+  Icon,
+  MiddleText,
+  Notice,
+  plural,
+  Progress,
+  useChanges
+} from '../../ui/index.ts'
 import { withCode } from '../../ui/with-code.tsx'
-import type { Upload, Uploads } from '../../uploads/uploads.ts'
-import { isActive, uploadsOf } from '../../uploads/uploads.ts'
+import type { Upload } from '../../uploads/uploads.ts'
+import { isActive, isRepeated, uploadsOf } from '../../uploads/uploads.ts'
+import { WaitingState } from '../waiting-files.tsx'
 import { useUploads } from './uploading.tsx'
 
-function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploads: Uploads }): JSX.Element {
+function Outcome ({ session, upload }: { readonly session: Session, readonly upload: Upload }): JSX.Element {
+  const uploads = uploadsOf(session)
   const { id, title, state, totalBytes, sentBytes, addedEntries, entries, isFolder, publishedAs } = upload
   const sent = Math.min(sentBytes, totalBytes)
   switch (state.kind) {
     case 'waiting':
       return <Badge tone="idle">queued</Badge>
     case 'paused':
-      return <Badge tone="busy" title="The upload resumes when the machine responds">waiting for the machine</Badge>
+      return (
+        <Badge tone="busy" title="The upload continues by itself while this page is open">
+          waiting for the {session.mode === 'tab' || session.account ? 'server' : 'machine'}
+        </Badge>
+      )
     case 'cancelled':
       return <Badge tone="idle">cancelled</Badge>
     case 'failed':
       return (
         <p class="upload-error" role="alert">
-          <span>{withCode(state.error)}</span>{' '}
+          <span>{withCode(capitalized(state.error))}</span>{' '}
           {state.canRetry && <Button icon="recover" onClick={() => uploads.retry(id)}>Try again</Button>}
         </p>
       )
-    case 'done':
+    case 'done': {
       if (publishedAs !== undefined) {
-        return <a class="upload-name" href={hrefOf('names', publishedAs)}>published to {publishedAs}</a>
+        const verb = isRepeated(upload) ? 'already in' : 'published to'
+        return <a class="upload-name" href={hrefOf('names', publishedAs)}>{verb} {nameTitle(session, publishedAs)}</a>
       }
+      const waiting = waitingFilesOf(session).files.get(state.cid)
+      if (waiting !== undefined) return <WaitingState file={waiting} />
+      const name = state.existing?.name && ` as ${state.existing.name}`
       return (
         <a href={hrefOf('pins', state.cid)}>
-          {state.existing === undefined
-            ? <MiddleText text={state.cid} />
-            : `already stored${state.existing.name && ` as ${state.existing.name}`}`}
+          {state.existing === undefined ? <MiddleText text={state.cid} /> : `already stored${name}`}
         </a>
       )
+    }
     case 'sending':
       return (
         <Progress
@@ -71,12 +93,15 @@ export function UploadList (
   { session, name }: { readonly session: Session, readonly name?: string }
 ): JSX.Element | null {
   const uploads = uploadsOf(session)
+  const { files: waiting } = useChanges(waitingFilesOf(session))
+  const isStored = ({ state }: Upload): boolean => state.kind === 'done' && !waiting.has(state.cid)
   const all = useUploads(session).all.filter((upload) =>
     name === undefined || (upload.publishedAs === name && (isActive(upload) || upload.state.kind === 'failed'))
   )
   if (all.length === 0) return null
   const ended = all.filter((upload) => !isActive(upload)).length
-  const done = all.filter(({ state }) => state.kind === 'done').length
+  const done = all.filter(isStored).length
+  const repeated = all.filter(({ state }) => state.kind === 'done' && state.existing !== undefined).length
   const kept = all.filter(({ state }) => state.kind === 'done' && state.existing?.keptExpiry === true).length
   const permanent = all.filter(({ state }) => state.kind === 'done' && state.existing?.endedExpiry === true).length
   return (
@@ -95,6 +120,7 @@ export function UploadList (
           </Button>
         )}
       </div>
+      {repeated > 0 && <p class="muted">Content that was already stored keeps its name, and loses no copies.</p>}
       {kept > 0 && (
         <Notice tone="warning">
           The expiry was not applied to {plural(kept, 'file that is', 'files that are')}{' '}
@@ -107,10 +133,10 @@ export function UploadList (
       <ul>
         {listed(all).map((upload) => (
           <li key={upload.id} class="upload">
-            <Icon name={upload.state.kind === 'done' ? 'check' : upload.isFolder ? 'folder' : 'file'} />
+            <Icon name={isStored(upload) ? 'check' : upload.isFolder ? 'folder' : 'file'} />
             <span class="upload-name">{upload.title}</span>
             <div class="upload-outcome">
-              <Outcome upload={upload} uploads={uploads} />
+              <Outcome session={session} upload={upload} />
             </div>
             {isActive(upload) && (
               <Button

@@ -87,12 +87,12 @@ function RemoteForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
     const login = rememberedLogin(url)
     const result = await probeApi(url, login, AbortSignal.timeout(15_000))
     setBusy(false)
-    if (typeof result === 'object') {
+    if (result !== 'login' && 'problem' in result) {
       const hint = ' If this page is hosted elsewhere, add its origin to the machine’s cors_allowed_origins setting.'
       return setError(`Could not connect: ${result.problem}.${result.isDenied ? '' : hint}`)
     }
     rememberPeer({ mode: 'remote', url })
-    onStart(result === 'login' ? { kind: 'login', url } : { kind: 'remote', options: { url, login } })
+    onStart(result === 'login' ? { kind: 'login', url } : { kind: 'remote', options: result })
   }
   return (
     <Panel title="Connect to a machine">

@@ -11,3 +11,5 @@ const names: ReadonlyArray<readonly [RegExp, string]> = [
 ]
 
 export const deviceName = (): string => names.find(([pattern]) => pattern.test(navigator.userAgent))?.[1] ?? 'Browser'
+
+export const maxDeviceName = 64

@@ -1,6 +1,7 @@
 /** The join screen: shows the contents of a join link and joins the cluster. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { clusterKey } from '../../../../src/network/join/cluster-key.ts'
 import { displayName, type JoinLink } from '../../../../src/network/join/join-link.ts'
 import { missingApis } from '../../../check-page.ts'
 import { defaultCopyMax } from '../../../ipfs/idle-replication.ts'
@@ -20,7 +21,7 @@ import {
   Panel,
   plural
 } from '../../ui/index.ts'
-import { deviceName } from './device-name.ts'
+import { deviceName, maxDeviceName } from './device-name.ts'
 import { ConnectFrame } from './frame.tsx'
 
 export const isSecret = (text: string): boolean => /^[0-9a-f]{64}$/i.test(text.trim())
@@ -130,7 +131,9 @@ function TechnicalDetails ({ link }: { readonly link: JoinLink }): JSX.Element {
   )
 }
 
-const maxNameLength = 64
+/** Returns the key that identifies the cluster of a link, or undefined if the link does not reveal it. */
+const keyOf = ({ invitation, secret, ...link }: JoinLink): string | undefined =>
+  invitation?.clusterKey ?? (secret === undefined ? undefined : clusterKey({ ...link, secret }))
 
 interface Props {
   readonly link: JoinLink
@@ -141,11 +144,12 @@ interface Props {
 export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   const [name, setName] = useState(deviceName)
   const [secret, setSecret] = useState('')
-  const [keepSecret, setKeepSecret] = useState(true)
+  const tab = rememberedTab()
+  const hasJoined = tab?.clusterKey !== undefined && tab.clusterKey === keyOf(link)
+  const [keepSecret, setKeepSecret] = useState(!hasJoined || tab.keepSecret)
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<string>()
   const missing = missingApis()
-  const tab = rememberedTab()
   const other = tab !== undefined && tab.name !== link.clusterName ? tab.name : undefined
   const needsSecret = link.secret === undefined && link.invitation === undefined
   const join = async (): Promise<void> => {
@@ -155,7 +159,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
     try {
       const peer = await startTabPeer({
         join: link,
-        name: name.trim().slice(0, maxNameLength) || undefined,
+        name: hasJoined ? undefined : name.trim().slice(0, maxDeviceName) || undefined,
         keepSecret,
         ...needsSecret ? { secret: secret.trim().toLowerCase() } : {}
       })
@@ -164,6 +168,17 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
       setError(`Could not join: ${problemText(failure)}`)
       setBusy(false)
     }
+  }
+  if (hasJoined) {
+    return (
+      <ConnectFrame title={displayName(link.clusterName)} lead="This browser has already joined this cluster.">
+        {error !== undefined && <Notice tone="error">{error}</Notice>}
+        <div class="form-actions">
+          <Button tone="primary" busy={busy} autofocus onClick={() => void join()}>Continue</Button>
+          <Button onClick={onCancel} disabled={busy}>Cancel</Button>
+        </div>
+      </ConnectFrame>
+    )
   }
   return (
     <ConnectFrame

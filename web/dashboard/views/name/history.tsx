@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { calendarText } from '../../../../src/content/versions/calendar.ts'
-import { day, maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
+import { day, maxVersions, replaces, settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { sameContentId, versionId } from '../../../../src/content/versions/version-ids.ts'
 import { hrefOfName } from '../../content/location.ts'
@@ -11,6 +11,7 @@ import { formatDuration } from '../../format.ts'
 import { publishChange, warningsOf } from '../../name-changes.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { mayChange } from '../../session/permissions.ts'
+import { ActionButton } from '../../ui/action-button.tsx'
 import { openDialog } from '../../ui/dialog.tsx'
 import {
   Badge,
@@ -25,11 +26,10 @@ import {
   Tag,
   useChanges
 } from '../../ui/index.ts'
-import { lazy } from '../../ui/lazy.tsx'
 import { labelOf } from '../pins/row-text.ts'
+import { planBetween } from '../plan.tsx'
 import { dateOf, type NameProps } from './actions.ts'
-
-const Changes = lazy(async () => (await import('./changes.tsx')).Changes)
+import { ChangeSummary } from './change-summary.tsx'
 
 const maxDays = 36_500
 
@@ -134,17 +134,20 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
   const { keep, keepFor } = settings
   const edit = (): void => void openDialog((end) => <RetentionDialog {...props} onClose={() => end()} />)
   const previous = state.versions[state.versions.indexOf(shown) + 1]
-  const compare = (from: NameVersion): void =>
+  const compare = async (from: NameVersion): Promise<void> => {
+    const plan = await planBetween(session, from, shown)
     void openDialog((end) => (
       <Dialog
         title={`Changes from ${versionId(from, state.versions)} to ${versionId(shown, state.versions)}`}
         onClose={() => end()}
       >
-        <Changes session={session} from={from} to={shown} />
+        {plan}
       </Dialog>
     ))
-  const row = (version: NameVersion): JSX.Element => {
-    const { cid, size } = version
+  }
+  const row = (version: NameVersion, at: number): JSX.Element => {
+    const { cid, size, writer } = version
+    const before = state.versions.slice(at + 1).find((older) => replaces(version, older))
     const isCurrent = cid === state.current.cid
     const same = sameContentId(version, state.versions)
     const health = inventory.healthOfPin(cid)
@@ -160,6 +163,12 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
           <span class="version-details">
             <span class="mono">{versionId(version, state.versions)}</span>
             {` · ${formatBytes(size)}`}
+            {writer && (
+              <>
+                {' '}
+                · by <bdi>{writer}</bdi>
+              </>
+            )}
             {same !== undefined && (
               <>
                 {' · same content as '}
@@ -167,16 +176,22 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
               </>
             )}
           </span>
+          {before !== undefined && <ChangeSummary session={session} from={before} to={version} />}
         </a>
       </li>
     )
   }
   return (
-    <Panel title="History" aside={mayChange(session) && <Button icon="settings" onClick={edit}>Retention…</Button>}>
+    <Panel
+      title="History"
+      aside={mayChange(session) && !session.account && (
+        <Button icon="settings" blocked={props.blocked} onClick={edit}>Retention…</Button>
+      )}
+    >
       <ul class="folder versions" aria-label="Versions">{state.versions.map(row)}</ul>
       {previous !== undefined && (
         <div>
-          <Button onClick={() => compare(previous)}>Changes in this version…</Button>
+          <ActionButton verb="compare" run={async () => await compare(previous)}>Changes in this version…</ActionButton>
         </div>
       )}
       <p class="muted">

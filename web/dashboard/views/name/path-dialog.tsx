@@ -1,21 +1,33 @@
 /** The dialogs that create a folder in a name, and that rename or move its entries. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
+import { bytesOfName } from '../../../../src/base/encoding/file-names.ts'
+import { maxNameBytes } from '../../../../src/content/versions/merge/copy-name.ts'
 import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import { hrefOfName, itemFinder, type Path } from '../../content/location.ts'
 import { keyringOf } from '../../encryption/keyring.ts'
+import { listText, nameTitle } from '../../format.ts'
 import { publishChange, warningsOf } from '../../name-changes.ts'
 import { openDialog } from '../../ui/dialog.tsx'
 import { Button, Dialog, Failure, Field, Loading, Notice, toast, useLoaded, valueOf } from '../../ui/index.ts'
 import { type NameProps, storedPathOf, thenShow, titleOfEntries } from './actions.ts'
 
-/** Returns the reason why a new entry cannot have this name in a folder that has the names `taken`, if there is one. */
-function problemOf (name: string, taken: ReadonlySet<string>, { shared, hidden }: NameVersion): string | undefined {
+/** Returns the reason why a typed name is refused in any folder. */
+function spellingProblem (name: string): string | undefined {
   if (/^\.\.?$|\//.test(name)) return 'A name cannot contain a slash, or be “.” or “..”.'
+  if (name !== name.trim()) return 'A name cannot start or end with a space.'
+  if (bytesOfName(name).length > maxNameBytes) {
+    return `A name can be at most ${maxNameBytes} bytes long, or it cannot be saved to a disk.`
+  }
+  return undefined
+}
+
+/** Returns the reason why a new entry cannot have this name in a folder that has the normalized names `taken`. */
+function problemOf (name: string, taken: ReadonlySet<string>, { shared, hidden }: NameVersion): string | undefined {
   if (shared && name.startsWith('.') && !hidden.includes(name)) {
     return 'In shared content, a name cannot start with a dot.'
   }
-  return taken.has(name) ? `This folder already has “${name}”.` : undefined
+  return taken.has(name.normalize()) ? `This folder already has “${name}”.` : undefined
 }
 
 interface PickerProps {
@@ -82,10 +94,17 @@ function PathDialog ({ session, state, title, parent, entries, save, onClose }: 
   const isSeveral = entries.length > 1
   const names = isSeveral ? entries : [name]
   const own = useMemo(() => new Set(entries), [entries])
-  const taken = useMemo(() => new Set(folder?.entries.map((each) => each.name)), [folder])
   const isOwn = (each: string): boolean => staysInFolder && own.has(each)
+  const taken = useMemo(
+    () => new Set(folder?.entries.flatMap((each) => isOwn(each.name) ? [] : each.name.normalize())),
+    [folder]
+  )
   const isUnchanged = names.every(isOwn)
-  const problem = isUnchanged ? undefined : names.map((each) => problemOf(each, taken, current)).find(Boolean)
+  const problem = isUnchanged
+    ? undefined
+    : names.map((each) => (own.has(each) ? undefined : spellingProblem(each)) ?? problemOf(each, taken, current)).find(
+      Boolean
+    )
   const isReady = folder !== undefined && (isSeveral || name.trim() !== '') && !isUnchanged && problem === undefined
   const warnings = warningsOf(state, 'edit')
   const submit = (event: Event): void => {
@@ -98,10 +117,11 @@ function PathDialog ({ session, state, title, parent, entries, save, onClose }: 
     <Dialog title={title} onClose={onClose}>
       <form class="form" onSubmit={submit}>
         {!isSeveral && <Field label="Name" value={name} onInput={setName} error={problem} autofocus />}
+        {isSeveral && <p>This moves {listText(entries)}.</p>}
         {loaded.kind === 'failed' && <Failure what="Could not list the folder" error={loaded.error} />}
         {entries.length > 0 && (
           <FolderPicker
-            rootName={state.name}
+            rootName={nameTitle(session, state.name)}
             path={path}
             subfolders={loaded.kind === 'loading'
               ? undefined
@@ -161,7 +181,7 @@ export async function moveEntries (
     toast({
       text: entries.length === 1
         ? `${title} is now “${[...folder, ...names].join('/')}”`
-        : `Moved ${title} to “${folder.at(-1) ?? state.name}”`
+        : `Moved ${title} to “${folder.at(-1) ?? nameTitle(session, state.name)}”`
     })
   }
   await openDialog((end) => (

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { siteOf } from '../../../../src/api/client/sharing/share-links.ts'
 import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
+import { capitalized } from '../../format.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { Notice, useLoaded, valueOf } from '../../ui/index.ts'
@@ -24,7 +25,7 @@ export function SiteNotice (
   return (
     <Notice tone={site.isServed === false ? 'warning' : 'note'}>
       <p>
-        {site.problem !== undefined && `${site.problem.charAt(0).toUpperCase()}${site.problem.slice(1)}. `}
+        {site.problem !== undefined && `${capitalized(site.problem)}. `}
         <a href={site.url} target="_blank" rel="noreferrer">Open {site.url}</a>
       </p>
     </Notice>

@@ -68,6 +68,8 @@ function ActionButton (
         : <LinkButton href={hrefWith(['pins'], { peer })}>Show its files</LinkButton>
     case 'raise-limit':
       return <LinkButton href={hrefOf('settings')}>Raise the limit</LinkButton>
+    case 'lower-copies':
+      return <LinkButton href={hrefOf('settings')}>Change the copies</LinkButton>
     case 'enable-repair':
       return <Button busy={isBusy} onClick={run(enableRepair)}>Enable repair</Button>
     case 'retry':

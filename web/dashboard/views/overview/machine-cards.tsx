@@ -78,13 +78,14 @@ function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine })
 
 function Card (props: Props & { readonly machine: Machine }): JSX.Element {
   const { machine, canDrain, onOpen } = props
-  const { id, name, isTab, isSelf, isMember, isAway = false, state } = machine
+  const { id, name, isTab, isSelf, isMember, isAway = false, portable = false, state } = machine
   return (
     <li class={`panel machine ${isAway ? 'away' : state}`}>
       <div class="machine-head">
-        <Icon name={isTab ? 'tab' : isAway ? 'laptop' : 'server'} size={20} />
+        <Icon name={isTab ? 'tab' : isAway || portable ? 'laptop' : 'server'} size={20} />
         <h3 dir="auto" title={name}>{name}</h3>
         {isSelf && <Tag>this one</Tag>}
+        {portable && !isAway && <Tag>portable</Tag>}
         <State {...props} />
       </div>
       <Storage machine={machine} />

@@ -2,12 +2,16 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { DrainStatus } from '../../../../src/api/client.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
+import { nameOf } from '../../../../src/api/overview/access.ts'
 import type { Machine } from '../../../../src/api/overview/machines.ts'
 import { files } from '../../../../src/api/overview/phrases.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import {
   Button,
+  confirm,
   CopyText,
   Dialog,
   Failure,
@@ -19,21 +23,33 @@ import {
   valueOf
 } from '../../ui/index.ts'
 
-const JoinSteps = (): JSX.Element => (
-  <ol class="steps">
-    <li>
-      On a machine of this cluster, run <code>pinswarm invite</code>.
-    </li>
-    <li>
-      Install pinswarm on the new machine, and run the <code>pinswarm join</code> command that was printed.
-    </li>
-  </ol>
-)
+function JoinSteps ({ session }: { readonly session: Session }): JSX.Element {
+  const [loaded] = useLoaded(
+    session,
+    'member list',
+    async (signal) =>
+      session.mode === 'tab' ? undefined : await clientOf(memberListApi, session.client.json, { signal }).memberList()
+  )
+  const list = valueOf(loaded)
+  const managers = list?.peers.filter(({ role }) => role === 'manager').map(nameOf) ?? []
+  const hasManagers = list === undefined ? session.peer?.joined.memberListKey !== undefined : list.mode !== 'open'
+  return (
+    <ol class="steps">
+      <li>
+        On {hasManagers ? managers.join(' or ') || 'a manager of this cluster' : 'a machine of this cluster'}, run{' '}
+        <code>pinswarm invite</code>.
+      </li>
+      <li>
+        Install pinswarm on the new machine, and run the <code>pinswarm join</code> command that was printed.
+      </li>
+    </ol>
+  )
+}
 
-export function AddMachineDialog ({ onClose }: { readonly onClose: () => void }): JSX.Element {
+export function AddMachineDialog ({ session, onClose }: Pick<Props, 'session' | 'onClose'>): JSX.Element {
   return (
     <Dialog title="Add a machine" onClose={onClose} actions={<Button onClick={onClose}>Close</Button>}>
-      <JoinSteps />
+      <JoinSteps session={session} />
       <p class="muted">The machine appears here within a minute. To add a phone or a browser, use Invite.</p>
     </Dialog>
   )
@@ -48,7 +64,7 @@ interface Props {
   readonly onClose: () => void
 }
 
-function Replacing ({ machine: { name, holdings }, repairs }: Props): JSX.Element {
+function Replacing ({ session, machine: { name, holdings }, repairs }: Props): JSX.Element {
   const unavailable = holdings?.unavailable.files ?? 0
   return (
     <>
@@ -64,7 +80,7 @@ function Replacing ({ machine: { name, holdings }, repairs }: Props): JSX.Elemen
         </Notice>
       )}
       <p>To replace it, first add a new machine if the others lack space:</p>
-      <JoinSteps />
+      <JoinSteps session={session} />
       <p>
         Then remove this one. {repairs === false
           ? 'Automatic repair is off, so its copies are replaced only after you enable it.'
@@ -111,9 +127,11 @@ const drainInterval = 5_000
 
 /** Drains a machine that is online, or replaces one that is offline. */
 export function MachineDialog (props: Props): JSX.Element {
-  const { session, machine: { id, name, state, isSelf }, onChanged, onClose } = props
+  const { session, machine: { id, name, state, isSelf, holdings }, onChanged, onClose } = props
   const { client } = session
   const isOffline = state === 'offline'
+  // The dialog keeps its purpose, so that no other button appears under the pointer.
+  const [wasOffline] = useState(isOffline)
   const [loaded, reload] = useLoaded(
     session,
     `drain ${id} ${state}`,
@@ -136,6 +154,13 @@ export function MachineDialog (props: Props): JSX.Element {
     }
   })
   const remove = action('remove', async () => {
+    // Without an inventory, it is unknown which files depend on the machine.
+    const lost = isOffline ? holdings?.unavailable.files : 0
+    const text = lost === undefined
+      ? 'If it has the only copy of a file, the cluster cannot restore that file without it.'
+      : `${files(lost, 'has', 'have')} no copy on any other reachable machine, and cannot be restored without it.`
+    const question = { title: `Remove ${name}?`, text, action: 'Remove anyway', danger: true, isUnprompted: true }
+    if (lost !== 0 && !await confirm(question)) return
     await client.peerRemove(id)
     toast({ text: isOffline ? `Removed ${name}` : `Removed ${name}. If it is still running, stop it.` })
     onClose()
@@ -146,6 +171,17 @@ export function MachineDialog (props: Props): JSX.Element {
   // The peer refuses to remove a running machine that holds the last copy of a file.
   const canRemove = !isSelf && (isOffline || session.mode === 'remote') && loaded.kind === 'loaded'
     && (!canDrain || status.complete)
+  if (wasOffline !== isOffline) {
+    return (
+      <Dialog
+        title={`${name} is ${isOffline ? 'offline' : 'back online'}`}
+        onClose={onClose}
+        actions={<Button onClick={onClose}>Close</Button>}
+      >
+        <p role="status">{isOffline ? 'A drain needs the machine. Start it again.' : 'There is nothing left to do.'}</p>
+      </Dialog>
+    )
+  }
   return (
     <Dialog
       title={`${isOffline ? 'Start or replace' : 'Drain'} ${name}`}

@@ -16,13 +16,15 @@ const iconOf = ({ tone, filter, isAbsence }: Headline): IconName =>
 
 interface Props {
   readonly headline: Headline
+  /** The machines that are not steady, if some files depend on such machines alone. */
+  readonly unsteady: readonly Machine[]
   /** True if the cluster has no files, and the user may add some. */
   readonly isEmpty: boolean
   /** Undefined if the user may not add machines. */
   readonly onAddMachine: (() => void) | undefined
 }
 
-export function Summary ({ headline, isEmpty, onAddMachine }: Props): JSX.Element {
+export function Summary ({ headline, unsteady, isEmpty, onAddMachine }: Props): JSX.Element {
   const { tone, sentence, cause, notes, filter, needsMachine = false } = headline
   return (
     <header class={`summary ${tone}`}>
@@ -39,6 +41,13 @@ export function Summary ({ headline, isEmpty, onAddMachine }: Props): JSX.Elemen
           )}
         </h1>
         {notes.length > 0 && <p>{withCode(notes.join(' '))}</p>}
+        {unsteady.length > 0 && (
+          <p class="view-actions">
+            {unsteady.slice(0, 3).map(({ id, name }) => (
+              <a key={id} href={hrefWith(['pins'], { peer: id })}>Show the files on {name}</a>
+            ))}
+          </p>
+        )}
       </div>
       {isEmpty
         ? <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>

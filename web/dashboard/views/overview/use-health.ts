@@ -2,9 +2,10 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { jobsApi } from '../../../../src/api/definitions/jobs.ts'
-import { type Headline, headlineOf, type Knowledge } from '../../../../src/api/overview/headline.ts'
+import { type Headline, headlineOf, type Knowledge, withCaveat } from '../../../../src/api/overview/headline.ts'
 import { withJobs } from '../../../../src/api/overview/jobs.ts'
 import { type Machine, machinesOf, type Space, spacesOf } from '../../../../src/api/overview/machines.ts'
+import { files } from '../../../../src/api/overview/phrases.ts'
 import { type Situation, situationHeadline, situationOf } from '../../../../src/api/overview/situation.ts'
 import type { ConnectionState } from '../../../../src/cluster/types.ts'
 import type { JobView } from '../../../../src/features/jobs/views.ts'
@@ -15,7 +16,8 @@ import { inventoryOf } from '../../session/inventory.ts'
 import { membersOf } from '../../session/members.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
-import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
+import { waitingFilesOf } from '../../session/waiting-files.ts'
+import { useChanges, useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
 
 export interface Health {
   readonly headline: Headline
@@ -145,8 +147,10 @@ export function useHealth (session: Session): Health {
   const headline = isTab && knowledge.kind === 'loading'
     ? connecting
     : headlineOf(knowledge, machines, { describe: problemText })
+  const ofCluster = withJobs(situation === undefined ? headline : situationHeadline(situation, headline), jobs)
+  const { size: waiting } = useChanges(waitingFilesOf(session)).files
   return {
-    headline: withJobs(situation === undefined ? headline : situationHeadline(situation, headline), jobs),
+    headline: waiting === 0 ? ofCluster : withCaveat(ofCluster, `${files(waiting, 'is', 'are')} only in this browser`),
     situation,
     inventory,
     machines,

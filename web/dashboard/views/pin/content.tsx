@@ -1,16 +1,18 @@
 /** Shows a pin's content at a path: a folder to browse, or a file with next and previous. */
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import type { Item, Path } from '../../content/location.ts'
 import { itemFinder } from '../../content/location.ts'
-import { type Order, sorted } from '../../content/order.ts'
-import { type Content, firstEntries, maxEntries, type Reader } from '../../content/read.ts'
+import { orderNamed, sorted } from '../../content/order.ts'
+import { firstEntries, maxEntries, type Reader } from '../../content/read.ts'
 import type { Copies } from '../../copies.ts'
+import { rememberedOrder, rememberOrder } from '../../session/saved-settings.ts'
 import type { ContentLinks, Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
 import { useLoaded, valueOf } from '../../ui/hooks.ts'
 import { Empty, ErrorState, formatCount, Loading } from '../../ui/index.ts'
+import { DeniedNotice } from './denied-notice.tsx'
 import type { Statuses } from './details.ts'
 import { useCopies } from './holders.tsx'
 import { ItemContent } from './item.tsx'
@@ -30,13 +32,17 @@ function missingText ({ state, copies, tabs, unreachable }: Copies): readonly [t
     : ['No machine has this content', 'Add the file again from a device that has it.']
 }
 
+/** The pin that holds the content, and its status on each machine. */
+interface Held {
+  readonly pin: Pin
+  readonly statuses: Loaded<Statuses>
+}
+
 /**
  * Shows a waiting message while the content is being fetched. The fetch never ends with "not found"; it continues until
  * a peer provides the content.
  */
-function Searching (
-  { session, pin, statuses }: { readonly session: Session, readonly pin: Pin, readonly statuses: Loaded<Statuses> }
-): JSX.Element {
+function Searching ({ session, pin, statuses }: Held & { readonly session: Session }): JSX.Element {
   const copies = useCopies(session, pin, statuses)
   const [isLate, setIsLate] = useState(false)
   useEffect(() => {
@@ -58,17 +64,27 @@ const renewalInterval = 20 * 60_000
 /** Provides the controls that change the content. */
 export interface ContentEditor {
   /** Returns the buttons for the open file or folder. */
-  readonly itemActions: (content: Content) => JSX.Element
+  readonly itemActions: (item: Item) => JSX.Element
   /** Returns the buttons beside an entry of the open folder. */
   readonly entryAction?: (name: string) => JSX.Element
   /** Returns the buttons for the selected entries of the open folder. */
   readonly selectionActions?: (names: readonly string[]) => JSX.Element
 }
 
+/** What the buttons of the page refer to. */
+export interface Focus {
+  readonly isFile: boolean
+  /** The names of the selected entries of the open folder. */
+  readonly selected: readonly string[]
+}
+
+export const noFocus: Focus = { isFile: false, selected: [] }
+
 interface PinContentProps {
   readonly session: Session
-  readonly pin: Pin
-  readonly statuses: Loaded<Statuses>
+  /** Undefined while it loads, and for a customer. */
+  readonly held: Held | undefined
+  readonly onFocus: (focus: Focus) => void
   /** The CID of the content. For a version of a name, it differs from the CID of the pin. */
   readonly root: string
   readonly rootName: string
@@ -82,10 +98,11 @@ interface PinContentProps {
 }
 
 export function PinContent (
-  { session, pin, statuses, root, rootName, reader, path, hrefOf, editor, folderNote }: PinContentProps
+  { session, held, root, rootName, reader, path, hrefOf, editor, folderNote, onFocus }: PinContentProps
 ): JSX.Element {
   const [limit, setLimit] = useState(firstEntries)
-  const [order, setOrder] = useState<Order>('name')
+  const [order, setOrder] = useState(() => orderNamed(rememberedOrder()))
+  useEffect(() => rememberOrder(order), [order])
   const key = [limit, root, ...path].join('/')
   const [listed, setListed] = useState({ key, count: 0 })
   const find = useMemo(() => itemFinder(reader, root), [reader, root, limit])
@@ -123,8 +140,13 @@ export function PinContent (
     [item?.content, order]
   )
   const selection = useSelection(path, open)
+  const isFile = last.current !== undefined && last.current.item.content.kind !== 'directory'
+  useLayoutEffect(() => onFocus({ isFile, selected: selection.entries.map((entry) => entry.name) }), [
+    isFile,
+    selection.entries
+  ])
   return (
-    <section class="panel content" aria-label="Content">
+    <section class={isFile ? 'panel content of-file' : 'panel content'} aria-label="Content">
       {name !== undefined && (
         <div class="content-bar">
           <Crumbs hrefOf={hrefOf} rootName={rootName} path={path} />
@@ -133,7 +155,10 @@ export function PinContent (
       )}
       {loaded.kind === 'loading' && (listed.key === key && listed.count > 0
         ? <Loading text={`Listing the folder… ${formatCount(listed.count)} entries`} />
-        : <Searching key={key} session={session} pin={pin} statuses={statuses} />)}
+        : held === undefined
+        ? <Loading />
+        : <Searching key={key} session={session} {...held} />)}
+      {item !== undefined && <DeniedNotice session={session} item={item} title={name ?? rootName} />}
       {loaded.kind === 'failed' && (
         <ErrorState title="Could not load the content" error={loaded.error} onRetry={reload} />
       )}
@@ -147,7 +172,7 @@ export function PinContent (
           title={name ?? rootName}
           lastOpened={cameFrom}
           hrefOf={(entry) => hrefOf([...path, entry])}
-          actions={editor?.itemActions(item.content)}
+          actions={editor?.itemActions(item)}
           entryAction={editor?.entryAction}
           order={order}
           onOrder={setOrder}

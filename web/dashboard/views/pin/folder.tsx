@@ -6,9 +6,10 @@ import { isImageName } from '../../content/media.ts'
 import { sizeOf } from '../../content/order.ts'
 import type { Folder, Reader } from '../../content/read.ts'
 import { maxEntries } from '../../content/read.ts'
-import { cachedThumbnail, maxThumbnailSource, thumbnailOf } from '../../content/thumbnails.ts'
+import { cachedThumbnail, thumbnailOf } from '../../content/thumbnails.ts'
 import { formatDate } from '../../format.ts'
 import { Button, formatBytes, formatCount, Icon, Notice } from '../../ui/index.ts'
+import { whileVisible } from '../../ui/visibility.ts'
 import { FolderBar, type FolderBarProps } from './folder-bar.tsx'
 import type { Selection } from './selection.ts'
 
@@ -24,43 +25,18 @@ export function siblingsOf ({ entries }: Folder, name: string): readonly Directo
   return entries.filter((entry) => entry.type !== 'directory' && isImage(entry) === amongImages)
 }
 
-const watched = new WeakMap<Element, (isVisible: boolean) => void>()
-/** Shared by all thumbnails, so that they are reported, and therefore loaded, in the order of the grid. */
-const observer = new IntersectionObserver((changes) => {
-  for (const { target, isIntersecting } of changes) watched.get(target)?.(isIntersecting)
-})
-
-function watchVisibility (element: Element, onChange: (isVisible: boolean) => void): () => void {
-  watched.set(element, onChange)
-  observer.observe(element)
-  return () => {
-    observer.unobserve(element)
-    watched.delete(element)
-  }
-}
-
 /** Loads its image while it is on screen, and cancels the download if it is scrolled away first. */
 function Thumbnail (
-  { client, entry: { cid, size } }: { readonly client: Reader, readonly entry: DirectoryEntry }
+  { client, entry }: { readonly client: Reader, readonly entry: DirectoryEntry }
 ): JSX.Element {
-  const [url, setUrl] = useState(() => cachedThumbnail(client, cid))
+  const [url, setUrl] = useState(() => cachedThumbnail(client, entry.cid))
   const frame = useRef<HTMLSpanElement>(null)
   useEffect(() => {
-    if (url !== undefined || size > maxThumbnailSource || client.encryption === 'locked' || frame.current === null) {
+    if (url !== undefined || client.encryption === 'locked' || frame.current === null) {
       return undefined
     }
-    let abort: AbortController | undefined
-    const unwatch = watchVisibility(frame.current, (isVisible) => {
-      abort?.abort()
-      if (!isVisible) return
-      abort = new AbortController()
-      // The icon stays if the image is unavailable or cannot be decoded. Opening the image shows the reason.
-      thumbnailOf(client, cid, abort.signal).then(setUrl, () => {})
-    })
-    return () => {
-      unwatch()
-      abort?.abort()
-    }
+    // The icon stays if the image is unavailable or cannot be decoded. Opening the image shows the reason.
+    return whileVisible(frame.current, (signal) => void thumbnailOf(client, entry, signal).then(setUrl, () => {}))
   }, [url])
   return (
     <span class="thumbnail" ref={frame}>

@@ -7,10 +7,13 @@ import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { isEverywhere } from '../../../../src/model/pin/pin.ts'
 import { type Copies, copiesOf, sharingHosts } from '../../copies.ts'
+import { capitalized } from '../../format.ts'
+import { localHealth } from '../../pin-list/health.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { explainStatus } from '../../problem.ts'
 import type { Members } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
+import { waitingFilesOf } from '../../session/waiting-files.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
 import {
   Badge,
@@ -21,6 +24,7 @@ import {
   formatProgress,
   formatTime,
   Loading,
+  Notice,
   Panel,
   plural,
   Progress,
@@ -91,7 +95,7 @@ function Status (row: Row): JSX.Element {
   return (
     <div>
       <StatusBadge status={info.status} />
-      {info.error !== '' && <p class="holder-error" title={info.error}>{withCode(explainStatus(info))}</p>}
+      {info.error !== '' && <p class="holder-error" title={info.error}>{withCode(capitalized(explainStatus(info)))}</p>}
     </div>
   )
 }
@@ -191,7 +195,10 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
 export function useCopies (session: Session, pin: Pin, statuses: Loaded<Statuses>): Copies | undefined {
   const members = useMembers(session)
   const { inventory } = useChanges(pinListOf(session))
-  const reported = inventory.healthOfPin(pin.cid.toString())
+  const waiting = waitingFilesOf(session).files.get(pin.cid.toString())
+  const reported = waiting === undefined
+    ? inventory.healthOfPin(pin.cid.toString())
+    : localHealth(waiting, pin.replicationFactorMin)
   return statuses.kind === 'loaded' ? copiesOf(pin, statuses.value, members, reported) : undefined
 }
 
@@ -247,6 +254,13 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry, onQuery
   const sharing = onQueryAll === undefined ? sharingHosts(statuses.value, members) : []
   return (
     <Panel title="Copies" aside={copies && <Summary {...copies} />}>
+      {copies?.localOnly !== undefined && (
+        <Notice tone={copies.localOnly.refusal === undefined ? 'warning' : 'error'}>
+          Only this browser has this file. {copies.localOnly.refusal === undefined
+            ? 'Keep the page open until a server has fetched it.'
+            : `The cluster cannot store it, because ${copies.localOnly.refusal}.`}
+        </Notice>
+      )}
       {progress !== undefined && <ProgressLine progress={progress} />}
       <Shortlist
         all={rows}

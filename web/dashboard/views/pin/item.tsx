@@ -6,6 +6,7 @@ import { blobLimit, fileNameOf } from '../../content/media.ts'
 import { sizeOf } from '../../content/order.ts'
 import type { Content, Folder } from '../../content/read.ts'
 import { archiveOf } from '../../content/read.ts'
+import { capitalized } from '../../format.ts'
 import { Empty, formatBytes, LinkButton, plural } from '../../ui/index.ts'
 import { DownloadButton } from './download.tsx'
 import type { FolderProps } from './folder.tsx'
@@ -34,7 +35,7 @@ function FileItem (
   const openUrl = file.url ?? (isWhole && 'blobUrl' in preview ? preview.blobUrl : undefined)
   return (
     <>
-      <div class="content-bar">
+      <div class="content-bar file-bar">
         <p class="muted num">{[sizeText, media?.type ?? []].flat().join(' · ')}</p>
         <div class="view-actions">
           {media !== undefined && openUrl !== undefined && (
@@ -77,8 +78,7 @@ export function ItemContent (props: ItemProps): JSX.Element {
         title={content.kind === 'hidden' ? 'The file names are hidden' : 'Encrypted file'}
         action={actions}
       >
-        {content.reason.charAt(0).toUpperCase()}
-        {content.reason.slice(1)}.
+        {capitalized(content.reason)}.
       </Empty>
     )
   }

@@ -35,7 +35,7 @@ export function useEscapeUp (session: Session, path: Path, hrefOf: HrefOf): void
 interface PageHeadProps {
   readonly session: Session
   readonly title: string
-  readonly cid?: string
+  readonly cid?: string | undefined
   readonly children?: ComponentChildren
 }
 

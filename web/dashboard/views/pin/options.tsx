@@ -143,6 +143,7 @@ export function EditDialog (
         }}
       >
         <OptionsFields
+          session={session}
           draft={draft}
           onChange={(next) => {
             setDraft(next)

@@ -1,9 +1,7 @@
-/** The Share button of a pin's page. Inside a folder, it shares only the file or folder that is open. */
+/** The Share button of a page. It shares exactly the entry that is selected, or else the file or folder that is open. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { contains, publishedName } from '../../../../src/features/sharing/titles.ts'
-import type { Pin } from '../../../../src/model/pin/pin.ts'
-import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { contains, type Shareable } from '../../../../src/features/sharing/titles.ts'
 import { parsePath } from '../../content/location.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { useRoute } from '../../route.ts'
@@ -13,22 +11,36 @@ import { ShareDialog } from '../share/dialog.tsx'
 
 interface ShareProps {
   readonly session: Session
-  readonly pin: Pin
+  /** The whole content of the pin. */
+  readonly file: Shareable
+  readonly isPublic: boolean
+  /** The names of the selected entries of the open folder. */
+  readonly selected: readonly string[]
   /** Called after the pin was shared or unshared. */
   readonly onChange: () => void
 }
 
-export function ShareButton ({ session, pin, onChange }: ShareProps): JSX.Element {
-  const [isOpen, setIsOpen] = useState(false)
-  const file = { cid: pin.cid.toString(), name: pin.name }
-  const path = parsePath(useRoute().query['path'])
-  const item = { ...file, path: [...publishedName(file) === undefined ? [] : ['content'], ...path].join('/') }
+export function ShareButton ({ session, file, isPublic, selected, onChange }: ShareProps): JSX.Element {
+  // The dialog keeps its item if the selection ends, as it does when someone else changes the selected file.
+  const [opened, setOpened] = useState<string>()
+  const path = [file.path ?? [], parsePath(useRoute().query['path']), selected].flat().join('/')
   const { links } = useChanges(pinListOf(session))
-  const shared = isShared(pin) || links.of(file).some((link) => contains(link, item))
+  const shared = selected.length <= 1 && (isPublic || links.of(file).some((link) => contains(link, { ...file, path })))
+  const blocked = selected.length > 1 ? 'A link opens one file or one folder. Select only one.' : undefined
   return (
     <>
-      <Button icon={shared ? 'check' : 'open'} onClick={() => setIsOpen(true)}>{shared ? 'Shared' : 'Share'}</Button>
-      {isOpen && <ShareDialog session={session} item={item} onChange={onChange} onClose={() => setIsOpen(false)} />}
+      <Button icon={shared ? 'check' : 'open'} blocked={blocked} onClick={() => setOpened(path)}>
+        {shared ? 'Shared' : 'Share'}
+        {selected.length === 1 && `${shared ? ':' : ''} “${selected.join()}”`}
+      </Button>
+      {opened !== undefined && (
+        <ShareDialog
+          session={session}
+          item={{ ...file, path: opened }}
+          onChange={onChange}
+          onClose={() => setOpened(undefined)}
+        />
+      )}
     </>
   )
 }

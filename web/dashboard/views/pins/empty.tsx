@@ -11,7 +11,7 @@ import { changeCriteria } from './filters.tsx'
 export function NoPins ({ session, list }: { readonly session: Session, readonly list: PinList }): JSX.Element {
   const { state } = useChanges(list.inventory.watch)
   // A tab that has received nothing cannot tell an empty cluster from a slow one, so it relies on a server's inventory.
-  const hasReceived = list.table.length > 0 || list.position !== undefined
+  const hasReceived = list.table.length > 0 || list.position !== undefined || list.account !== undefined
   if (!hasReceived && state.kind === 'loading') return <Loading text="Loading files…" />
   if (
     !hasReceived && state.kind === 'loaded'
@@ -32,14 +32,16 @@ export function NoPins ({ session, list }: { readonly session: Session, readonly
     <Empty icon="folder" title={isCertain ? 'No files yet' : 'No files received yet'} action={add || undefined}>
       {!isCertain && 'If the cluster has files, they will appear once this browser has synchronized with it. '}
       {mayChange(session)
-        ? 'Drop files or folders anywhere on this page. Every member of the cluster can see them.'
+        ? `Drop files or folders anywhere on this page.${
+          session.account ? '' : ' Every member of the cluster can see them.'
+        }`
         : 'Files that others add will appear here.'}
     </Empty>
   )
 }
 
 export function NoMatches ({ list }: { readonly list: PinList }): JSX.Element {
-  const { criteria: { filter }, listing: { counts } } = list
+  const { criteria: { filter, search }, listing: { counts } } = list
   if (filter !== '' && !list.isCounted) return <Loading text="Checking the copies…" />
   return (
     <Empty
@@ -47,7 +49,9 @@ export function NoMatches ({ list }: { readonly list: PinList }): JSX.Element {
       title={list.hasMore ? 'No matches among the loaded files' : 'No matching files'}
       action={<Button onClick={() => changeCriteria(list, unfiltered)}>Show all files</Button>}
     >
-      {filter !== '' && counts.unknown > 0 ? 'Some files could not be checked, and are not listed here.' : undefined}
+      {filter !== '' && counts.unknown > 0 ? 'Some files could not be checked, and are not listed here. ' : undefined}
+      {search.trim() !== '' && list.position === undefined
+        && 'This search does not look into folders. To find a file in one, choose “Search inside folders”.'}
     </Empty>
   )
 }

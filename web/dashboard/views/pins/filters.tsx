@@ -73,7 +73,7 @@ export function SearchBox ({ list }: { readonly list: PinList }): JSX.Element {
         type="search"
         dir="auto"
         aria-label="Search by name, metadata or CID"
-        placeholder="Search name, metadata or CID"
+        placeholder={list.account === undefined ? 'Search name, metadata or CID' : 'Search'}
         autocomplete="off"
         spellcheck={false}
         value={list.criteria.search}
@@ -91,7 +91,7 @@ const maxOffered = 20
 function MachineFilter ({ list }: { readonly list: PinList }): JSX.Element {
   const { criteria, members } = list
   const [search, setSearch] = useState('')
-  const servers = members.all.filter(({ isTab }) => !isTab)
+  const servers = members.servers
   const find = (text: string) => matching(servers, text, ({ id, name }) => `${name} ${id}`)
   const offered = members.isLarge ? find(search).slice(0, maxOffered) : servers
   const choices = [...new Set([...offered.map(({ id }) => id), criteria.peer])].filter((id) => id !== '')
@@ -141,10 +141,10 @@ export function PinFilters ({ list }: { readonly list: PinList }): JSX.Element {
         quiet
         label="Type"
         value={criteria.type}
-        options={typeChoices}
+        options={typeChoices.filter(([type]) => type !== 'part' || list.account === undefined)}
         onChange={(type) => changeCriteria(list, { type })}
       />
-      <MachineFilter list={list} />
+      {list.account === undefined && <MachineFilter list={list} />}
     </div>
   )
 }

@@ -5,7 +5,7 @@ import { FolderSearch, type Match, maxMatches, type SearchRoot } from '../../con
 import { hrefOfName, hrefOfPath, type Path } from '../../content/location.ts'
 import type { ContentKeys } from '../../encryption/content-keys.ts'
 import { keyringOf } from '../../encryption/keyring.ts'
-import { listText } from '../../format.ts'
+import { listText, nameTitle } from '../../format.ts'
 import { type PinList, pinListOf } from '../../pin-list/pin-list.ts'
 import { hrefWith } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
@@ -27,7 +27,7 @@ import { Progress, shorten, Table, useChanges, useInterval, ViewHead } from '../
 const drawInterval = 200
 
 /** Returns the listed files that are folders, or whose kind is still unknown. */
-const rootsOf = ({ table, inventory }: PinList, keys: ContentKeys): readonly SearchRoot[] =>
+const rootsOf = ({ table, inventory, account }: PinList, keys: ContentKeys): readonly SearchRoot[] =>
   table.cids.flatMap((cid, row): SearchRoot | [] => {
     if (table.isGone(row) || table.types[row] === 'part' || inventory.nonFolders.has(cid)) return []
     const version = table.nameAt(row)?.current
@@ -41,7 +41,7 @@ const rootsOf = ({ table, inventory }: PinList, keys: ContentKeys): readonly Sea
         hrefOf: (path) => hrefOfPath(cid, stored(path))
       }
       : {
-        title: version.name,
+        title: nameTitle({ account }, version.name),
         content: `${cid}/content`,
         reader,
         hrefOf: (path) => hrefOfName(version.name, stored(path))

@@ -169,7 +169,7 @@ export function PinGrid ({ list }: { readonly list: PinList }): JSX.Element {
   const areAllSelected = rows.length > 0 && table.selected >= rows.length && rows.every((row) => table.isSelected(row))
   return (
     <div
-      class="pin-grid"
+      class={list.account === undefined ? 'pin-grid' : 'pin-grid of-customer'}
       role="grid"
       ref={grid}
       tabIndex={0}

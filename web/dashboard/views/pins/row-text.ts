@@ -2,7 +2,7 @@
 import type { FileState, MissingReason } from '../../../../src/api/client.ts'
 import { isShort, missingReasons } from '../../../../src/features/repair/inventory/report.ts'
 import { recipientsHashOf } from '../../encryption/keyring.ts'
-import { formatBytes, formatDay, plural, shorten } from '../../format.ts'
+import { formatBytes, formatDay, nameTitle, plural, shorten } from '../../format.ts'
 import type { Health } from '../../pin-list/health.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
 import type { Tone } from '../../ui/status.tsx'
@@ -41,8 +41,16 @@ const labels: Readonly<Record<FileState, readonly [Tone, string]>> = {
 }
 
 /** As on the overview, a file with one copy is not called safe, even if that is its minimum. */
-export const labelOf = ({ state, copies, waiting }: Health): readonly [Tone, string] =>
-  state === 'safe' && copies === 1 ? ['idle', 'One copy'] : waiting === true ? ['idle', 'Waiting'] : labels[state]
+export function labelOf ({ state, copies, waiting, localOnly }: Health): readonly [Tone, string] {
+  if (localOnly !== undefined) return localOnly.refusal === undefined ? ['busy', 'Waiting'] : ['bad', 'Not stored']
+  // A customer does not learn whether there is more than one copy.
+  if (state === 'safe' && Number.isNaN(copies)) return ['good', 'Stored']
+  return state === 'safe' && copies === 1
+    ? ['idle', 'One copy']
+    : waiting === true
+    ? ['idle', 'Waiting']
+    : labels[state]
+}
 
 const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = {
   offline: (peers) => `${peers} offline`,
@@ -54,7 +62,9 @@ const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = 
 }
 
 /** Describes the most serious reason for missing copies. */
-function reasonOf ({ state, missing, waiting }: Health, { members }: PinList): string {
+function reasonOf ({ state, missing, waiting, localOnly }: Health, { members, account }: PinList): string {
+  if (localOnly !== undefined) return 'only in this browser'
+  if (account !== undefined) return ''
   const reason = missingReasons.find((each) => Object.values(missing).includes(each))
   if (reason === undefined) return isShort({ state }) ? 'too few machines' : ''
   const [peer = '', ...others] = Object.keys(missing).filter((id) => missing[id] === reason)
@@ -83,7 +93,7 @@ export function rowText (list: PinList, row: number, now: number): RowText {
     cid,
     href: list.hrefAt(row),
     shortCid: shorten(named?.current.content ?? cid, 4, 6),
-    name: name === '' ? shorten(cid, 12, 8) : name,
+    name: name === '' ? shorten(cid, 12, 8) : nameTitle(list, name),
     isNamed: name !== '',
     type: type === 'folder' && named !== undefined ? 'editable' : type,
     sharing: named?.current.shared === true && list.links.siteOf(name)?.isServed === false
@@ -93,14 +103,16 @@ export function rowText (list: PinList, row: number, now: number): RowText {
       ? ''
       : conflicts > 0
       ? plural(conflicts, 'conflict')
-      : plural(named.versions.length, 'version'),
+      : list.account === undefined
+      ? plural(named.versions.length, 'version')
+      : '',
     hasConflicts: conflicts > 0,
     tone,
     status: totalBytes > 0 ? `${status} ${Math.min(99, Math.floor(100 * bytes / totalBytes))} %` : status,
     reason: health === undefined
       ? ''
       : `${list.inventory.degraded.has(cid) ? 'older version: ' : ''}${reasonOf(health, list)}`,
-    copies: health === undefined ? '' : copiesOf(health),
+    copies: health === undefined || list.account !== undefined ? '' : copiesOf(health),
     size: size === undefined ? '–' : formatBytes(size),
     added: formatDay(table.created[row], now),
     isSelected: table.isSelected(row)

@@ -13,7 +13,8 @@ import { Button, Dialog, formatCount, Notice, plural } from '../../ui/index.ts'
 import { CopiesFields, draftOf, emptyOptions, type OptionsDraft, requestFrom } from '../pin-options.tsx'
 
 function CopiesDialog (
-  { count, pin, onEnd }: {
+  { session, count, pin, onEnd }: {
+    readonly session: Session,
     readonly count: number,
     readonly pin: Pin | undefined,
     readonly onEnd: (edit?: PinEdit) => void
@@ -32,7 +33,12 @@ function CopiesDialog (
   return (
     <Dialog title={`Change the copies of ${plural(count, 'item')}`} onClose={() => onEnd()}>
       <form class="form" onSubmit={submit}>
-        <CopiesFields draft={draft} onChange={setDraft} error={'error' in parsed ? parsed.error : undefined} />
+        <CopiesFields
+          session={session}
+          draft={draft}
+          onChange={setDraft}
+          error={'error' in parsed ? parsed.error : undefined}
+        />
         {'request' in parsed && parsed.request.replicationFactorMax === 1 && (
           <Notice tone="warning">A file with one copy is lost if its machine fails.</Notice>
         )}
@@ -52,7 +58,9 @@ export async function changeCopies (
   names = namesAmong(session, cids),
   pin?: Pin
 ): Promise<void> {
-  const edit = await openDialog<PinEdit>((end) => <CopiesDialog count={cids.length} pin={pin} onEnd={end} />)
+  const edit = await openDialog<PinEdit>((end) => (
+    <CopiesDialog session={session} count={cids.length} pin={pin} onEnd={end} />
+  ))
   // Clear the selection, because the changed files may no longer match the filter, and would stay selected but hidden.
   if (edit !== undefined && await setCopies(session, cids, edit, names)) pinListOf(session).clearSelection()
 }
@@ -80,7 +88,7 @@ export function SelectionBar ({ session, list }: { readonly session: Session, re
       <strong class="num" role="status">{formatCount(table.selected)} selected</strong>
       {mayChange(session) && (
         <>
-          <Button icon="copy" {...run(changeCopies)}>Copies…</Button>
+          {session.account === undefined && <Button icon="copy" {...run(changeCopies)}>Copies…</Button>}
           <Button icon="trash" {...run(unpin)}>Remove</Button>
         </>
       )}

@@ -6,9 +6,9 @@ import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import { heartbeatText } from '../../../../src/api/overview/notifications.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
-import { Button, Failure, Field, formatAge, Notice, plural, toast, toastError } from '../../ui/index.ts'
+import { Button, Failure, Field, formatAge, Notice, plural, toast, toastError, useAction } from '../../ui/index.ts'
 import type { SectionProps } from './section.tsx'
-import { SettingForm, useAction } from './section.tsx'
+import { SettingForm } from './section.tsx'
 
 const urls = {
   webhook: {

@@ -8,8 +8,7 @@ import type { Settings } from '../../../../src/config/settings/types.ts'
 import { hrefWith } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
-import { Button, confirm, Failure, formatBytes, toast } from '../../ui/index.ts'
-import { useAction } from './section.tsx'
+import { Button, confirm, Failure, formatBytes, toast, useAction } from '../../ui/index.ts'
 
 interface BinProps {
   readonly session: Session

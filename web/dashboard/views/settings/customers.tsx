@@ -1,16 +1,18 @@
-/** Lists the usage of a server's customers, who are the owners of upload tokens, and exports it for billing. */
+/** Lists the customers of a server with their usage, and exports it for billing. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { customersApi } from '../../../../src/api/definitions/customers.ts'
+import { minVersionBytes } from '../../../../src/content/versions/names.ts'
 import type { Customer, MonthlyUsage } from '../../../../src/features/customers/views.ts'
-import { listText } from '../../format.ts'
+import { capitalized, listText } from '../../format.ts'
 import { problemText } from '../../problem.ts'
 import { hrefWith } from '../../route.ts'
 import { saveBlob } from '../../save.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import type { SettingsAccess } from '../../ui/admin.tsx'
+import { openDialog } from '../../ui/dialog.tsx'
 import { Select } from '../../ui/field.tsx'
 import {
   Button,
@@ -23,10 +25,13 @@ import {
   Panel,
   plural,
   Table,
+  useAction,
+  useInterval,
   useLoaded
 } from '../../ui/index.ts'
 import { matching } from '../../ui/shortlist.tsx'
-import { useAction } from './section.tsx'
+import { CustomerDialog } from './customer-dialog.tsx'
+import { LoginLinkDialog } from './login-link-dialog.tsx'
 
 const maxShown = 20
 
@@ -39,16 +44,24 @@ const quotaText = ({ maxBytes, tokens, suspended }: Customer): string =>
     ? 'No limit'
     : formatBytes(Number(maxBytes))
 
-const columns: ReadonlyArray<Column<Customer>> = [
+const columnsWith = (onOpen: (customer: Customer) => void): ReadonlyArray<Column<Customer>> => [
   {
     key: 'owner',
     title: 'Customer',
     cell: ({ owner }) => <a class="customer" href={hrefWith(['pins'], { q: `users/${owner}/` })}>{owner}</a>
   },
-  { key: 'names', title: 'Names', numeric: true, cell: ({ names }) => formatCount(names) },
+  { key: 'names', title: 'Names', numeric: true, wideOnly: true, cell: ({ names }) => formatCount(names) },
   { key: 'versions', title: 'Versions', numeric: true, wideOnly: true, cell: ({ versions }) => formatCount(versions) },
   { key: 'bytes', title: 'Used', numeric: true, cell: ({ bytes }) => formatBytes(Number(bytes)) },
-  { key: 'quota', title: 'Quota', numeric: true, cell: quotaText }
+  { key: 'quota', title: 'Quota', numeric: true, cell: quotaText },
+  {
+    key: 'change',
+    title: 'Change',
+    numeric: true,
+    cell: (customer) => (
+      <Button tone="quiet" icon="edit" label={`Change ${customer.owner}`} onClick={() => onOpen(customer)} />
+    )
+  }
 ]
 
 function Coverage ({ usage }: { readonly usage: MonthlyUsage }): JSX.Element {
@@ -85,21 +98,25 @@ function Export (
         )}
         <Button icon="download" busy={isBusy} onClick={() => run(save)}>Export byte-days as CSV</Button>
       </div>
+      <p class="field-note">
+        Usage is recorded once a day, so a customer is in the CSV only after a record has found their files.
+      </p>
       {error !== undefined && <Failure what="Could not export the usage" error={error} />}
       {saved !== undefined && saved.month === (month ?? saved.month) && <Coverage usage={saved} />}
     </>
   )
 }
 
-/** Requires an `access` with admin rights. Shows nothing on a server that has never had a customer. */
+/** Requires an `access` with admin rights. */
 export function Customers (
   { session, access }: { readonly session: Session, readonly access: SettingsAccess }
 ): JSX.Element | null {
-  const [loaded] = useLoaded(
+  const [loaded, reload] = useLoaded(
     session,
     'customers',
     async (signal) => await unlessNotFound(clientOf(customersApi, access.client.json, { signal }).customers())
   )
+  useInterval(reload, 10_000)
   const [search, setSearch] = useState('')
   if (loaded.kind === 'failed') {
     return (
@@ -110,15 +127,24 @@ export function Customers (
   }
   if (loaded.kind === 'loading' || loaded.value === undefined) return null
   const { customers, months, warning } = loaded.value
-  if (customers.length === 0 && months.length === 0) return null
   const found = matching(customers, search, ({ owner }) => owner).toSorted((a, b) => Number(b.bytes) - Number(a.bytes))
+  const props = { session, client: access.client }
+  const create = (): void =>
+    void openDialog((end) => <LoginLinkDialog {...props} taken={customers} onClose={() => end()} />).then(reload)
+  const change = (customer: Customer): void =>
+    void openDialog((end) => <CustomerDialog {...props} customer={customer} onClose={() => end()} />).then(reload)
+  const isOffered = access.settings.requires_login
   return (
-    <Panel title="Customers">
+    <Panel title="Customers" aside={isOffered && <Button icon="add" onClick={create}>New customer…</Button>}>
       <p class="muted">
-        The owners of upload tokens, by usage. Each version counts at its full size. The quota is the largest among this
-        machine’s valid tokens.
+        A customer logs in to this dashboard, and sees only their own files.{' '}
+        {!isOffered && 'That needs a password for the API.'}
+        {customers.length > 0
+          && ` An old version counts with what it does not share with the next, and each with at least ${
+            formatBytes(minVersionBytes)
+          }.`}
       </p>
-      {warning !== undefined && <Notice tone="warning">{warning.charAt(0).toUpperCase()}{warning.slice(1)}</Notice>}
+      {warning !== undefined && <Notice tone="warning">{capitalized(warning)}</Notice>}
       {customers.length > maxShown && (
         <Field
           label="Find a customer"
@@ -127,8 +153,15 @@ export function Customers (
           hint={`Showing ${Math.min(found.length, maxShown)} of ${plural(customers.length, 'customer')}.`}
         />
       )}
-      <Table caption="Customers" columns={columns} rows={found.slice(0, maxShown)} keyOf={({ owner }) => owner} />
-      <Export access={access} months={months} />
+      {customers.length > 0 && (
+        <Table
+          caption="Customers"
+          columns={columnsWith(change)}
+          rows={found.slice(0, maxShown)}
+          keyOf={({ owner }) => owner}
+        />
+      )}
+      {(customers.length > 0 || months.length > 0) && <Export access={access} months={months} />}
     </Panel>
   )
 }

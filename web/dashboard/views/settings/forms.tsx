@@ -2,26 +2,37 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { lacksUnit, readSize } from '../../../../src/base/input/size.ts'
-import { Checkbox, Choice, Field, formatBytes, Notice, StorageMeter } from '../../ui/index.ts'
+import { unmetMinimumText } from '../../../../src/features/alerts/problem-sources.ts'
+import { folded } from '../../../../src/model/pin/name-matching.ts'
+import type { Session } from '../../session/session.ts'
+import { Checkbox, Choice, confirm, Field, formatBytes, Notice, StorageMeter, useMembers } from '../../ui/index.ts'
+import { isWholeNumber } from '../pin-options.tsx'
 import type { SectionProps } from './section.tsx'
 import { SettingForm } from './section.tsx'
 
-export function NameForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
-  const [peername, setName] = useState(values.peername)
+interface NameProps {
+  readonly session: Session
+  readonly saved: string
+  readonly readOnly: string | undefined
+  readonly onSave: (name: string) => Promise<unknown>
+}
+
+export function NameForm ({ session, saved, readOnly, onSave }: NameProps): JSX.Element {
+  const [text, setText] = useState(saved)
+  const { all, self } = useMembers(session)
+  const isTaken = all.some(({ id, name }) => id !== self && name !== '' && folded(name) === folded(text.trim()))
   return (
-    <SettingForm
-      name="name"
-      readOnly={readOnly.peername}
-      isChanged={peername !== values.peername}
-      onSave={async () => await save({ peername })}
-    >
-      <Field label="Name" value={peername} onInput={setName} hint="The other machines show this one under this name." />
+    <SettingForm name="name" readOnly={readOnly} isChanged={text !== saved} onSave={async () => await onSave(text)}>
+      <Field label="Name" value={text} onInput={setText} hint="The other machines show this one under this name." />
+      {isTaken && (
+        <Notice tone="warning">Another machine has this name, so lists and alerts cannot tell them apart.</Notice>
+      )}
     </SettingForm>
   )
 }
 
 /** Formats a size for editing, in a form that `readSize` accepts in every locale. */
-function sizeText (bytes: number): string {
+export function sizeText (bytes: number): string {
   const [unit, size] = bytes >= 1e12 ? ['TB', 1e12] : bytes >= 1e9 ? ['GB', 1e9] : ['MB', 1e6]
   return `${Number((bytes / size).toFixed(2))} ${unit}`
 }
@@ -64,18 +75,30 @@ export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
   )
 }
 
-export function CopiesForm ({ settings: { values, read_only: readOnly }, save }: SectionProps): JSX.Element {
+export function CopiesForm (
+  { session, settings: { values, read_only: readOnly }, save }: SectionProps & { readonly session: Session }
+): JSX.Element {
   const { replication_factor_min: oldMin, replication_factor_max: oldMax } = values
   const [mode, setMode] = useState(oldMin === -1 ? 'all' : 'some')
   const [min, setMin] = useState(oldMin === -1 ? '2' : String(oldMin))
   const [max, setMax] = useState(oldMin === -1 ? '3' : String(oldMax))
   const [newMin, newMax] = mode === 'all' ? [-1, -1] : [Number(min), Number(max)]
+  const unmet = unmetMinimumText(newMin, useMembers(session).servers.length)
+  const onSave = async (): Promise<void> => {
+    if (mode === 'some' && ![min, max].every(isWholeNumber)) throw new Error('enter whole numbers without separators')
+    const text = `${unmet} Adding files fails until more machines join.`
+    if (
+      unmet !== undefined
+      && !await confirm({ title: `Require ${newMin} copies?`, text, action: 'Save anyway', danger: true })
+    ) return
+    await save({ replication_factor_min: newMin, replication_factor_max: newMax })
+  }
   return (
     <SettingForm
       name="number of copies"
       readOnly={readOnly.replication_factor_min ?? readOnly.replication_factor_max}
       isChanged={newMin !== oldMin || newMax !== oldMax}
-      onSave={async () => await save({ replication_factor_min: newMin, replication_factor_max: newMax })}
+      onSave={onSave}
     >
       <Choice
         label="Copies of new files"
@@ -89,6 +112,7 @@ export function CopiesForm ({ settings: { values, read_only: readOnly }, save }:
           <Field label="At most" type="number" min={Math.max(1, newMin)} value={max} onInput={setMax} required />
         </div>
       )}
+      {unmet !== undefined && <Notice tone="warning">{unmet}</Notice>}
       <p class="field-note">
         The default for files that are added through this machine. Existing files keep their number.
         {mode === 'some' && ' Adding a file fails while fewer machines than the minimum can store it.'}

@@ -16,6 +16,7 @@ import { storeLabels } from '../storage.tsx'
 import { HeartbeatForm, WebhookForm } from './alerts.tsx'
 import { Bin } from './bin.tsx'
 import { Customers } from './customers.tsx'
+import { Denials } from './denials.tsx'
 import { CopiesForm, NameForm, PortableForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
 
@@ -82,7 +83,13 @@ export function PeerSettings (
         </Notice>
       )}
       <Panel title="This machine" aside={ownOnly}>
-        <NameForm key={values.peername} {...props} />
+        <NameForm
+          key={values.peername}
+          session={session}
+          saved={values.peername}
+          readOnly={settings.read_only.peername}
+          onSave={async (peername) => await save({ peername })}
+        />
         {values.portable !== undefined && <PortableForm key={String(values.portable)} {...props} />}
       </Panel>
       <Panel title="Storage" aside={ownOnly}>
@@ -109,7 +116,11 @@ export function PeerSettings (
         </Panel>
       )}
       <Panel title="Copies and repair" aside={<Tag>Set the same on every machine</Tag>}>
-        <CopiesForm key={`${values.replication_factor_min} ${values.replication_factor_max}`} {...props} />
+        <CopiesForm
+          key={`${values.replication_factor_min} ${values.replication_factor_max}`}
+          session={session}
+          {...props}
+        />
         <RepairForm key={String(values.repair)} {...props} />
       </Panel>
       <Panel title="Alerts" aside={ownOnly}>
@@ -129,6 +140,7 @@ export function PeerSettings (
         )}
       </Panel>
       {settings.is_admin && <Customers session={session} access={access} />}
+      <Denials session={session} />
     </>
   )
 }

@@ -1,24 +1,14 @@
 /** The frame of one setting: its controls, a save button, and the reason if it is read-only. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { hasStatus } from '../../../../src/api/errors.ts'
+import { errorText } from '../../../../src/base/component.ts'
 import type { SettingChanges, Settings } from '../../../../src/config/settings/types.ts'
-import { Button, Failure } from '../../ui/index.ts'
+import { Button, Failure, useAction } from '../../ui/index.ts'
 
 export interface SectionProps {
   readonly settings: Settings
   /** Resolves to false if the user declined to unlock the settings. */
   readonly save: (changes: SettingChanges) => Promise<boolean>
-}
-
-/** Returns whether an action is running, its last error, and a function that runs one. */
-export function useAction (): readonly [boolean, unknown, (action: () => Promise<unknown>) => void] {
-  const [isBusy, setBusy] = useState(false)
-  const [error, setError] = useState<unknown>()
-  return [isBusy, error, (action) => {
-    setBusy(true)
-    setError(undefined)
-    action().catch(setError).finally(() => setBusy(false))
-  }]
 }
 
 export interface SettingFormProps {
@@ -30,11 +20,22 @@ export interface SettingFormProps {
   readonly children: ComponentChildren
 }
 
+/** Rethrows the refusal of a setting without the keys of service.json, which the form does not show. */
+function withoutKeys (error: unknown): never {
+  if (!hasStatus(error, 400, 409)) throw error
+  const message = errorText(error).replaceAll(/(^|[;\n] ?)(?:invalid )?[a-z_.]+:? (?=(must|is) )/g, '$1it ').replace(
+    /^[a-z_.]+: /,
+    ''
+  )
+    .replaceAll(/(?:cluster\.)?replication_factor_(min|max)/g, 'the $1imum')
+  throw new Error(message, { cause: error })
+}
+
 export function SettingForm ({ name, readOnly, isChanged, onSave, children }: SettingFormProps): JSX.Element {
   const [isBusy, error, run] = useAction()
   const submit = (event: Event): void => {
     event.preventDefault()
-    if (isChanged) run(onSave)
+    if (isChanged) run(async () => await onSave().catch(withoutKeys))
   }
   return (
     <form class="setting" onSubmit={submit}>

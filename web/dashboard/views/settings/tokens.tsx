@@ -7,8 +7,19 @@ import { formatBytes, plural } from '../../../../src/api/overview/format.ts'
 import type { Session } from '../../session/session.ts'
 import type { SettingsAccess } from '../../ui/admin.tsx'
 import { Select } from '../../ui/field.tsx'
-import { Button, confirm, CopyText, Dialog, Failure, Field, formatTime, Notice, useLoaded } from '../../ui/index.ts'
-import { useAction } from './section.tsx'
+import {
+  Button,
+  confirm,
+  CopyText,
+  Dialog,
+  Failure,
+  Field,
+  formatTime,
+  Notice,
+  useAction,
+  useInterval,
+  useLoaded
+} from '../../ui/index.ts'
 
 /** The maximum number of tokens to list. A limit is needed because a web app can have thousands of upload tokens. */
 const maxShown = 20
@@ -24,7 +35,8 @@ const rights = [
 const lifetimes = [['720h', 'In 30 days'], ['8760h', 'In a year'], ['', 'Never']] as const
 
 function describe (
-  { owner, scopes, namePrefix: prefix, maxPins, maxBytes, requiresEncryption, expiresAt: end }: TokenInfo
+  { owner, scopes, namePrefix: prefix, maxPins, maxBytes, requiresEncryption, expiresAt: end, loginExpiresAt }:
+    TokenInfo
 ): string {
   return [
     scopes.includes('publish')
@@ -34,11 +46,23 @@ function describe (
     ...maxPins === undefined ? [] : [`at most ${maxPins} files`],
     ...maxBytes === undefined ? [] : [`at most ${formatBytes(maxBytes)}`],
     ...requiresEncryption === true ? ['requires encryption'] : [],
+    ...loginExpiresAt === undefined
+      ? []
+      : [loginExpiresAt > Date.now() ? 'login link not used yet' : 'login link expired'],
     end === undefined ? 'never expires' : `${end > Date.now() ? 'expires' : 'expired'} ${formatTime(end)}`
   ].join(' · ')
 }
 
-function CreateDialog ({ calls, onClose }: { readonly calls: TokenClient, readonly onClose: () => void }): JSX.Element {
+const openApiNote =
+  'This API has no password, so a token restricts nothing: anyone who can reach it can add and remove files, with any token or none.'
+
+function CreateDialog (
+  { calls, isOpenApi, onClose }: {
+    readonly calls: TokenClient,
+    readonly isOpenApi: boolean,
+    readonly onClose: () => void
+  }
+): JSX.Element {
   const [owner, setOwner] = useState('')
   const [scopes, setScopes] = useState<string>('read,pin')
   const [expires, setExpires] = useState<string>('8760h')
@@ -51,6 +75,7 @@ function CreateDialog ({ calls, onClose }: { readonly calls: TokenClient, readon
   }
   return (
     <Dialog title="New API token" onClose={onClose}>
+      {isOpenApi && <Notice tone="warning">{openApiNote}</Notice>}
       {token === undefined
         ? (
           <form class="dialog-content" onSubmit={submit}>
@@ -89,13 +114,16 @@ export function Tokens (
   { session, access: { client, settings } }: { readonly session: Session, readonly access: SettingsAccess }
 ): JSX.Element {
   const [loaded, reload] = useLoaded(session, 'tokens', async (signal) => await client.tokens.list({ signal }))
+  useInterval(reload, 10_000)
   const [search, setSearch] = useState('')
   const all = loaded.kind === 'loaded' ? loaded.value : []
   const found = all.filter(({ owner }) => owner.toLowerCase().includes(search.trim().toLowerCase()))
   const [isCreating, setCreating] = useState(false)
   const [, error, run] = useAction()
   const revoke = async ({ id, owner }: TokenInfo): Promise<void> => {
-    const text = 'Programs that use this token lose access at once. Their files are kept.'
+    const text = settings.requires_login
+      ? 'Programs that use this token lose access at once. Their files are kept.'
+      : `${openApiNote} Revoking it ends only its admin rights and its right to invite, if it has any.`
     if (!await confirm({ title: `Revoke “${owner}”?`, text, action: 'Revoke', danger: true })) return
     await client.tokens.revoke(id).finally(reload)
   }
@@ -107,8 +135,7 @@ export function Tokens (
     <>
       {!settings.requires_login && (
         <Notice tone="warning">
-          This API requires no login, so anyone who can reach it can add and remove files without a token. To require
-          one, set <code>api.restapi.basic_auth_credentials</code> and restart pinswarm.
+          {openApiNote} To require a password, set <code>api.restapi.basic_auth_credentials</code> and restart pinswarm.
         </Notice>
       )}
       {loaded.kind === 'failed' && <Failure what="Could not load the tokens" error={loaded.error} />}
@@ -133,7 +160,7 @@ export function Tokens (
       <div class="view-actions">
         <Button onClick={() => setCreating(true)}>New token</Button>
       </div>
-      {isCreating && <CreateDialog calls={client.tokens} onClose={close} />}
+      {isCreating && <CreateDialog calls={client.tokens} isOpenApi={!settings.requires_login} onClose={close} />}
     </>
   )
 }

@@ -15,6 +15,7 @@ import { gatewayApi } from '../../../../src/api/definitions/gateway.ts'
 import { hasStatus } from '../../../../src/api/errors.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
+import { nameTitle } from '../../format.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
@@ -62,7 +63,9 @@ const LinkReach = ({ info: { url } }: ShareSectionProps): JSX.Element | null =>
 
 function GatewayOffer ({ session, info, offer, isBusy, act }: ShareSectionProps): JSX.Element | null {
   if (offer === undefined) {
-    return canShare(info) ? null : <p>This machine has no gateway. To turn it on here, upgrade its pinswarm.</p>
+    if (canShare(info)) return null
+    if (session.account !== undefined) return <p>This service does not offer links at the moment.</p>
+    return <p>This machine has no gateway. To turn it on here, upgrade its pinswarm.</p>
   }
   if (offer.enabled) {
     return (
@@ -141,7 +144,7 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
   const parents = found === undefined || isPublic ? [] : [...parentWarnings(found), ...unsearchedNotes(found)]
   const notes = state === undefined ? [] : isPublic ? linkNotes(state.info) : exposureNotes(state.info)
   return (
-    <Dialog title={`Share “${titleOf(item)}”`} onClose={onClose}>
+    <Dialog title={`Share “${nameTitle(session, titleOf(item))}”`} onClose={onClose}>
       {loaded.kind === 'loading' && <Loading text="Loading…" />}
       {loaded.kind === 'failed' && (
         <>

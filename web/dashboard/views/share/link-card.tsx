@@ -3,6 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { isLoopbackUrl } from '../../../../src/api/client/url-reach.ts'
 import { CopyButton } from '../../ui/index.ts'
 import { QrCode } from '../invite/qr-code.tsx'
+import '../../styles/share.css'
 
 export function LinkCard (
   { url, children }: { readonly url: string, readonly children?: ComponentChildren }

@@ -7,6 +7,7 @@ import { creatorText, privateLinkNotes, revocationNotes } from '../../../../src/
 import { type LinkInfo, linksApi, type NewLink } from '../../../../src/api/definitions/links.ts'
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { fileKey, innerPath, publishedName, type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
+import { nameTitle } from '../../format.ts'
 import { Select } from '../../ui/field.tsx'
 import { Button, Field, formatTime } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
@@ -71,8 +72,9 @@ export function PrivateLinks (
       {canCreate && created === undefined && (
         <>
           <p class="muted">
-            Besides the cluster’s members, only people who have the link can open it, until it expires or you revoke it.
-            {innerPath(item) !== '' && ' It opens nothing else in the folder.'}
+            The link opens all of “{nameTitle(session, titleOf(item))}”, and nothing else, until it expires or you
+            revoke it.
+            {session.account === undefined && ' The cluster’s members can read it without a link.'}
             {publishedName(item) !== undefined
               && ' It does not show later changes. This version is kept for as long as the link is valid.'}
           </p>

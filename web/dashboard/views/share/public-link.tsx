@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { makePrivate, makePublic } from '../../../../src/api/client/sharing/public-sharing.ts'
 import { announceSummary, canShare, shareLink } from '../../../../src/api/client/sharing/share-links.ts'
 import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
+import { nameTitle } from '../../format.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
 import { aboutServer, parentWarnings, searchFor, type ShareSectionProps } from './state.ts'
@@ -26,7 +27,9 @@ export function PublicLink (
       if (warnings.length === 0) toast({ text: 'No longer public. Copies that were already downloaded remain.' })
       return warnings
     })
-  const subject = `${publishedName(pin) === undefined ? 'all' : 'the current version'} of “${titleOf(pin)}”`
+  const subject = `${publishedName(pin) === undefined ? 'all' : 'the current version'} of “${
+    nameTitle(session, titleOf(pin))
+  }”`
   const stop = (
     <Button disabled={isBusy} onClick={unshare}>{isPart ? 'Stop sharing the folder' : 'Stop sharing'}</Button>
   )

@@ -43,8 +43,8 @@ export interface ShareSectionProps extends ShareState {
 }
 
 /** Adapts a note about the server that shares. In a tab, "this machine" would be taken for the user's own device. */
-export const aboutServer = ({ mode }: Session, note: string): string =>
-  mode === 'tab' ? note.replaceAll(/\b([Tt])his machine\b/g, '$1he server') : note
+export const aboutServer = ({ mode, account }: Session, note: string): string =>
+  mode === 'tab' || account !== undefined ? note.replaceAll(/\b([Tt])his machine\b/g, '$1he server') : note
 
 /** Loads the sharing state of an item. Returns undefined if the connected peer does not support sharing. */
 export async function loadShareState (
@@ -57,14 +57,14 @@ export async function loadShareState (
   const info = await unlessNotFound(calls.sharing())
   if (info === undefined) return undefined
   const [hasLinks, name] = [info.private_links === true, publishedName(item)]
-  const [pin, state, links, offer] = await Promise.all([
-    client.pinGet(item.cid, { signal }),
+  const [state, links, offer] = await Promise.all([
     hasLinks && name !== undefined ? nameCalls(client.json).get(name, { signal }) : undefined,
     hasLinks ? toArray(calls.links()) : [],
-    hasLinks && info.url === '' && session.mode === 'remote' ? calls.gateway() : undefined
+    hasLinks && info.url === '' && session.mode === 'remote' && !session.account ? calls.gateway() : undefined
   ])
   pinListOf(session).links.set(links)
-  const { cid, content, shared } = state?.current ?? { cid: item.cid, content: item.cid, shared: isShared(pin) }
+  const { cid, content, shared } = state?.current
+    ?? { cid: item.cid, content: item.cid, shared: isShared(await client.pinGet(item.cid, { signal })) }
   return {
     info,
     offer,

@@ -141,10 +141,10 @@ it('keeps the mode of a file that the dashboard replaces, and rescues it into a 
   const client = new ClusterClient({ url: `http://127.0.0.1:${port}` })
   const file = { kind: 'file', path: 'private/key', content: new File(['other'], 'key') } as const
   const { entries, ...options } = await datedEntries(
-    client,
+    { client },
     await state() ?? expect.unreachable(),
     { kind: 'edit', entries: [file] },
-    { cidAt: pathLookup(client, {}) }
+    { cidAt: pathLookup({ client }, {}) }
   )
   await client.names.publish('docs', { kind: 'edit', entries }, options)
   expect(modesIn(await restored())).toEqual(modes)

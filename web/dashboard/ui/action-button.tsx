@@ -1,8 +1,8 @@
 /** A button that is busy while its action runs, and reports a failure. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ButtonProps } from '../../ui/button.tsx'
-import { Button, toastError } from '../../ui/index.ts'
+import type { ButtonProps } from './button.tsx'
+import { Button, toastError } from './index.ts'
 
 interface Props extends ButtonProps {
   /** Completes the message "Could not …". */

@@ -4,22 +4,23 @@
  */
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
-import { requestOf } from '../../src/api/client/requests/route-call.ts'
-import { nameContentApi } from '../../src/api/definitions/name-content.ts'
-import { forEachConcurrently } from '../../src/base/async/concurrently.ts'
-import { Semaphore } from '../../src/base/async/semaphore.ts'
-import { toArray } from '../../src/base/async/to-array.ts'
-import { concat } from '../../src/base/encoding/bytes.ts'
-import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
-import type { NameVersion } from '../../src/content/versions/names.ts'
-import { inlineBlock, matchesCid, repeatedLinksOf } from '../../src/model/blocks/block.ts'
-import type { ClientContext } from './context.ts'
+import { forEachConcurrently } from '../../base/async/concurrently.ts'
+import { Semaphore } from '../../base/async/semaphore.ts'
+import { toArray } from '../../base/async/to-array.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { concat } from '../../base/encoding/bytes.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import type { NameVersion } from '../../content/versions/names.ts'
+import { inlineBlock, matchesCid, repeatedLinksOf } from '../../model/blocks/block.ts'
+import { nameContentApi } from '../definitions/name-content.ts'
+import type { JsonClient } from './json-client.ts'
+import { requestOf } from './requests/route-call.ts'
 
 const concurrency = 16
 
 /** Returns a reader for the blocks of a version's content. `known` has blocks that need not be downloaded, by CID. */
 export function blocksByName (
-  { client, signal }: Pick<ClientContext, 'client' | 'signal'>,
+  { client, signal }: AbortOptions & { readonly client: JsonClient },
   { name, cid: version, content }: Pick<NameVersion, 'name' | 'cid' | 'content'>,
   known?: ReadonlyMap<string, Uint8Array>
 ): BlockGet {

@@ -13,6 +13,7 @@ import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Button, Empty, ErrorState, formatCount, formatTime, LinkButton, Loading } from '../../ui/index.ts'
 import { Notice, Panel, plural, shorten, Table, useLoaded, valueOf, ViewHead } from '../../ui/index.ts'
+import { RemovedInFolders } from './removed-in-folders.tsx'
 
 const limit = 500
 
@@ -103,8 +104,7 @@ function Body ({ session }: { readonly session: Session }): JSX.Element {
   const [removals, reload] = useLoaded(
     session,
     'removed',
-    // A tab keeps no record of removals.
-    async (signal) => session.mode === 'tab' ? undefined : await unlessNotFound(latestRemovals(session, signal)),
+    async (signal) => await unlessNotFound(latestRemovals(session, signal)),
     ['pin:added', 'pin:removed']
   )
   if (removals.kind === 'loading') return <Loading />
@@ -118,22 +118,30 @@ function Body ({ session }: { readonly session: Session }): JSX.Element {
       </Empty>
     )
   }
-  if (removals.value.files.length === 0) return <Empty icon="trash" title="No removed files to restore" />
+  if (removals.value.files.length === 0) return <p class="muted">No whole file or folder was removed.</p>
   return <RemovedTable session={session} {...removals.value} />
 }
 
 export function RemovedView ({ session }: { readonly session: Session }): JSX.Element {
-  const [storage] = useLoaded(session, 'storage', async (signal) => await session.client.storage({ signal }))
+  const isCustomer = session.account !== undefined
+  const [storage] = useLoaded(
+    session,
+    'storage',
+    async (signal) => isCustomer ? undefined : await session.client.storage({ signal })
+  )
   const kuboNote = valueOf(storage)?.kind === 'kubo' ? ' kubo keeps them until its next garbage collection.' : ''
   return (
     <div class="view">
       <ViewHead
         title="Recently removed"
-        note={`Removed files stay restorable for 30 days, unless the space is needed or the bin is emptied.${kuboNote}`}
+        note={isCustomer
+          ? 'You can restore a file for about an hour after removing it from a folder.'
+          : `Removed files stay restorable for 30 days, unless the space is needed or the bin is emptied.${kuboNote}`}
       >
         <LinkButton icon="back" href={pinListOf(session).href}>Files</LinkButton>
       </ViewHead>
-      <Body session={session} />
+      {!isCustomer && <Body session={session} />}
+      <RemovedInFolders session={session} />
     </div>
   )
 }
