@@ -24,7 +24,10 @@ export async function writePartialFile (
 ): Promise<void> {
   // The umask limits the mode of a new file, so a mode from Windows only decides whether the file is read-only.
   const mode = (modeOf(modes) ?? modes.stored ?? 0o666) & 0o777
-  await pipeline(content, createWriteStream(onDisk(partial), { flags: 'wx', mode, flush }), { signal })
+  const file = createWriteStream(onDisk(partial), { flags: 'wx', mode, flush })
+  // After an error, `pipeline` does not wait for the stream, which could create the file after its removal.
+  const closed = new Promise<void>((resolve) => file.once('close', resolve))
+  await pipeline(content, file, { signal }).finally(async () => await closed)
 }
 
 export async function writePartialLink (partial: string, target: string): Promise<void> {
