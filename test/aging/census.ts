@@ -16,7 +16,7 @@ const databases = ['leveldb', 'helia/records', 'helia/index']
 
 /** Returns the words with which a key or a path begins, so that a new kind of record needs no change here. */
 function kindOf (key: string): string {
-  const [, fixed] = /^(\/c\/x\/\w|\/names\/\w+|\/scrub\/|upload-tokens\/)/.exec(key) ?? []
+  const [, fixed] = /^(\/c\/x\/\w|\/(?:names|customers)\/\w+|\/scrub\/|upload-tokens\/)/.exec(key) ?? []
   return fixed ?? /^(?:[/.-]*[a-z]{1,15}(?=$|[/.-]))*/.exec(key)?.[0] ?? ''
 }
 

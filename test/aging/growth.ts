@@ -30,13 +30,15 @@ const amountOf = (census: Census, kind: string): Amount => census.get(kind) ?? {
 const blocksIn = (census: Census): number => amountOf(census, 'live blocks').count
 
 /** The records that grow or vary up to a limit, and that limit for one server. */
-const bounded: Readonly<Record<string, (census: Census) => Partial<Amount>>> = {
+const bounded: Readonly<Record<string, (census: Census, changes: Checkpoint['changes']) => Partial<Amount>>> = {
   // The last announcements of 96 authors, and those of the current heads.
   'leveldb /c/announcements': () => ({ bytes: 64_000 }),
   // The subjects are files, machines, alerts and settings.
   'leveldb /history/entry': () => ({ count: 4 * maxPerSubject }),
   'leveldb /history/day': () => ({ count: maxDays }),
   'leveldb /customers/usage': () => ({ count: maxSamples }),
+  // A customer has one counter until the next sample takes it. These servers are rarely steady for long enough.
+  'leveldb /customers/downloads': (_, { names }) => ({ count: names }),
   // Each of 256 files keeps its expired tokens until its next write, and few get two tokens in one month.
   'file upload-tokens/': () => ({ count: 300 }),
   // A running pass marks each pin and each block.
@@ -84,7 +86,9 @@ export function unexplainedGrowth (before: Checkpoint, after: Checkpoint): reado
     return (['count', 'bytes'] as const).some((field) =>
       limit === undefined
         ? totalOf(after, kind, field) > 1.25 * totalOf(before, kind, field) + noise[field]
-        : after.servers.some((census) => amountOf(census, kind)[field] > (limit(census)[field] ?? Infinity))
+        : after.servers.some((census) =>
+          amountOf(census, kind)[field] > (limit(census, after.changes)[field] ?? Infinity)
+        )
     )
   })
   return [

@@ -142,9 +142,9 @@ for (const mode of ['server', 'tab']) {
       await expectAccessible(page)
       await click(dialog, 'Close')
       await pasteKey(page, stranger.identity)
-      await expect(main.getByText('it was encrypted to another key')).toBeVisible()
+      await expect(dialog.getByRole('alert')).toContainText('This is the wrong key')
+      await click(dialog, 'Close')
       await expect(offered).toHaveCount(0)
-      await click(page, 'Forget the key')
       expect(sent.filter((text) => /assets\/age-/.test(text))).not.toEqual([])
     })
 
@@ -268,7 +268,7 @@ test('reads and edits hidden file names, and reveals none of them', async ({ pag
     await expect(main.getByText('The file names are hidden')).toBeVisible()
     await expect(edits).toHaveCount(0)
     await drop(page, [textFile('biopsy.txt', 'three')])
-    await expect(page.getByText('Enter its key on its page first')).toBeVisible()
+    await expect(page.getByText('the file names are hidden. Enter the key first')).toBeVisible()
     expect(sent.filter((each) => /assets\/name-cipher-/.test(each))).toEqual([])
   })
 

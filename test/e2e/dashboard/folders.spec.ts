@@ -40,7 +40,7 @@ for (const mode of ['server', 'tab']) {
     await test.step('create and upload from Files', async () => {
       await goTo(page, 'Files')
       await click(page, 'New folder')
-      await dialog.getByLabel('Name').fill('family')
+      await dialog.getByLabel('Name', { exact: true }).fill('family')
       await answer(page, 'New folder', 'Create')
       await expect(page.getByText('This folder is empty.')).toBeVisible()
       await goTo(page, 'Files')
@@ -48,7 +48,7 @@ for (const mode of ['server', 'tab']) {
       await expect(rowOf(page, 'archive').getByRole('img', { name: 'Fixed folder' })).toBeVisible()
       await expectFits(page)
       await click(page, 'New folder')
-      await dialog.getByLabel('Name').fill('family')
+      await dialog.getByLabel('Name', { exact: true }).fill('family')
       await page.keyboard.press('Enter')
       await answer(page, '“family” already exists', 'Cancel')
       await page.getByLabel('Upload from this device').setInputFiles([textFile('x.txt', 'x')])

@@ -54,8 +54,8 @@ for (const mode of ['server', 'tab']) {
 
     await click(page, 'Changes in this version…')
     await expect(page.getByRole('list', { name: 'Changes' }).getByRole('listitem'))
-      .toHaveText(['added2026/plan.txt', 'removedfirst.txt', 'addedtodo.txt'])
-    await answer(page, '2 added, 0 changed, 1 removed.', 'Close')
+      .toHaveText(['removedfirst.txt', 'added2026/plan.txt', 'addedtodo.txt'])
+    await answer(page, '1 removed, 2 added.', 'Close')
 
     await entriesOf(page).first().click()
     await expect(entriesOf(page)).toHaveText(['plan.txt'])
@@ -258,7 +258,7 @@ test('shows that a conflict lacks copies, and resolves the conflict', async ({ p
   const { cid, name, metadata } = versionPin({ number: current.number - 60_000 })
   await client.pin(cid, { name, metadata })
   await page.goto(`${node.base}/webui/`)
-  await expect(page.getByText('Added a version of “notes”').first()).toBeVisible()
+  await expect(page.getByText(/Added (a version|2 versions) of “notes”/).first()).toBeVisible()
   await goTo(page, 'Files')
   await expect(rowOf(page, 'notes')).toContainText('older version: ')
   await expectFits(page)

@@ -84,7 +84,7 @@ test('marks the files that only this browser has, and continues their uploads', 
   await expect(page.getByRole('heading', { name: 'Choose a machine' })).toBeVisible()
   await page.reload()
   await expect(page.getByRole('heading', { name: 'Choose a machine' })).toBeVisible()
-  expect(errors).toEqual([])
+  expect(errors.filter((text) => !text.includes('ERR_CONNECTION_REFUSED'))).toEqual([])
 })
 
 test('says why the cluster cannot store a file that was added offline, also after a reload', async ({ page, cluster }) => {

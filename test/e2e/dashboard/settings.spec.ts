@@ -39,7 +39,7 @@ test('settings ask for the admin token and take effect, and a tab keeps its hist
   await expect.poll(async () => await readFile(join(node.folder, 'tokens.json'), 'utf8')).not.toContain('backup')
 
   await page.getByRole('link', { name: 'Removed files' }).click()
-  await expect(page.getByText('No removed files to restore')).toBeVisible()
+  await expect(page.getByText('No whole file or folder was removed')).toBeVisible()
   await expect(page.getByRole('main')).not.toContainText('kubo')
 
   const tab = await tabs.open(browser)

@@ -138,6 +138,7 @@ export const show = async (page: Page, hash: string): Promise<void> =>
 
 /** Asks for a fixed number of copies in the Add view. */
 export async function chooseCopies (page: Page, count: number): Promise<void> {
-  await page.getByRole('radio', { name: 'Custom' }).first().check({ force: true })
-  for (const limit of ['Minimum', 'Maximum']) await page.getByLabel(`${limit} copies`).first().fill(String(count))
+  const form = page.locator('form', { has: page.getByRole('list', { name: 'Files to upload' }) })
+  await form.getByRole('radio', { name: 'Custom' }).check({ force: true })
+  for (const limit of ['Minimum', 'Maximum']) await form.getByLabel(`${limit} copies`).fill(String(count))
 }

@@ -18,8 +18,8 @@ beforeAll(async () => {
 afterAll(() => void vi.unstubAllEnvs())
 
 // These limits detect a large dependency that was added by mistake. If features outgrow them, raise them.
-// The dashboard's figure includes the age cipher, which it loads only when the user enters a key.
-it('the gzipped peer bundle is at most 550 kB, and the dashboard adds at most 240 kB', () => {
+// The dashboard's figure includes the age cipher and the Exif reader, which it loads only when they are needed.
+it('the gzipped peer bundle is at most 550 kB, and the dashboard adds at most 290 kB', () => {
   const { peer, dashboard } = sizes
   process.stdout.write(
     `gzipped: peer ${(peer / 1000).toFixed(0)} kB, dashboard ${(dashboard / 1000).toFixed(0)} kB more\n`
@@ -27,7 +27,7 @@ it('the gzipped peer bundle is at most 550 kB, and the dashboard adds at most 24
   expect(peer).toBeGreaterThan(50_000)
   expect(peer).toBeLessThanOrEqual(550_000)
   expect(dashboard).toBeGreaterThan(10_000)
-  expect(dashboard).toBeLessThanOrEqual(240_000)
+  expect(dashboard).toBeLessThanOrEqual(290_000)
 })
 
 it('no plugin changes the code of a library', async () => {

@@ -13,8 +13,10 @@ const atRisk: Health = { state: 'at_risk', copies: 1, minimum: 2, missing: { B: 
 
 /** A and B are servers, and all other peers are tabs. A server without a status is offline. */
 function count (statuses: Readonly<Record<string, TrackerStatus>>, reported?: Health, of: Pin = pin): Copies {
+  const servers = ['A', 'B'].map((id) => ({ id, isTab: false }))
   const members = {
-    servers: ['A', 'B'].map((id) => ({ id })),
+    servers,
+    all: servers,
     isTab: (peer: string) => !'AB'.includes(peer),
     isSilent: (peer: string) => !(peer in statuses)
   } as unknown as Members

@@ -518,7 +518,7 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   const erased = await run(`pin erase ${secret}`)
   expect(erased).toMatchObject(failure('some or all of its blocks, which remain'))
   expect(erased.stderr).toContain('Everything is erased, except for the blocks that other files or versions also use')
-  expect(erased.stderr).toContain('get --update --empty-trash')
+  expect(erased.stderr).toContain('pass --empty-trash to "sync" or "get --update"')
   const other = await publish(peer, 'other', ['b'])
   const content = (await new ClusterClient({ url: apiOf(peer) }).names.get('other'))?.current.content
   expect((await run(`pin erase ${content}`)).stderr).toMatch(new RegExp(`versions have it: ${other}, trip@\\w{6}\\. `))

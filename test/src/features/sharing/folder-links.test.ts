@@ -93,5 +93,6 @@ it.each([
   }
   const files = all.filter((file) => file !== '_headers' || top.pathname !== '/')
   const pages = Object.keys(folders).flatMap((path) => [path, `${path}?zip`, `${path}?tar`])
-  expect(found).toEqual(new Set([...files, ...pages]))
+  const thumbnails = photos.map((name) => `ipfs/name/${name}?thumbnail`)
+  expect(found).toEqual(new Set([...files, ...pages, ...thumbnails]))
 })
