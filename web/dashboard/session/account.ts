@@ -7,7 +7,7 @@ import { type AbortOptions, systemClock } from '../../../src/base/component.ts'
 import { subscribeTo } from '../listeners.ts'
 import type { CustomerAccount, Session } from './session.ts'
 
-/** In ms. */
+/** The time between two requests, in ms. */
 const pollInterval = 10_000
 
 export class AccountWatch implements CustomerAccount {

@@ -17,7 +17,7 @@ export type WaitingFile = Infer<typeof tabApi.waitingFiles.lines>
 export const refusalOf = ({ error, errorCode }: WaitingFile): string | undefined =>
   error && explainError(error, parseErrorCode(errorCode))
 
-/** In ms. */
+/** The time between two requests, in ms. */
 const pollInterval = 1000
 
 export class WaitingFiles {

@@ -13,7 +13,7 @@ export interface ButtonProps {
   readonly onClick?: ((event: MouseEvent) => void) | undefined
   readonly type?: 'button' | 'submit' | undefined
   readonly disabled?: boolean | undefined
-  /** The reason why the button is disabled. If set, it is. */
+  /** Disables the button, and gives the reason in its tooltip. */
   readonly blocked?: string | undefined
   /** Shows a spinner and ignores clicks while an action is in progress. */
   readonly busy?: boolean | undefined

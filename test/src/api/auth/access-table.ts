@@ -53,6 +53,8 @@ export const restTable: readonly Row[] = [
     GET /health, GET /health/ready
   `
   ),
+  // The code in the body is the credential.
+  row(everyone.filter((name) => name !== 'open: local page'), 'POST /login'),
   // Reads.
   row(
     [...readers],

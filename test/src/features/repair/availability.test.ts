@@ -47,7 +47,7 @@ it('counts the files without a steady holder, and gives each new file one', asyn
   expect(replication.withoutSteadyHolder).toBe(1)
   const inventory = await complete(cluster, replication.inventory.summary())
   expect(inventory.without_steady_holder?.files).toBe(1)
-  expect(headlineOf({ kind: 'loaded', inventory }).notes.at(-1)).toMatch(/^1 item has no steady holder, .*peers ls/)
+  expect(headlineOf({ kind: 'loaded', inventory }).notes.at(-1)).toMatch(/^1 item has no steady holder: .*peers ls/)
   expect(inventory.peers.map(({ steadiness }) => steadiness)).toEqual(['unsteady', 'unsteady'])
   for (let number = 2; number < 22; number++) {
     const { allocations } = await complete(cluster, hub.peer.pin(testCid(number)))
