@@ -82,6 +82,12 @@ export class LimitedFolder {
     if (kind !== 'directory' || (path !== '' && await this.#folder.entryAt(path) === undefined)) this.#meter.adds()
   }
 
+  /** Applies the quota and the limit on entries to an edit that has turned out to add content. */
+  adds (): void {
+    this.#meter.adds()
+    checkEntries(this.entries ?? 0, this.#meter.limits)
+  }
+
   /** Checks the paths before the folders are built, because moves can nest them very deeply. */
   async finish (...args: Parameters<FolderEdit['finish']>): Promise<Linked> {
     const isAdding = this.#meter.isAdding()

@@ -49,6 +49,9 @@ import { abortableEntries, blockReader, copyDag, invalidRequest, openPath } from
 import type { Meter } from './upload-quota.ts'
 import { addedAfter, chargeOf } from './usage.ts'
 
+/** The bytes by which the times of its folders can make restored content larger than it was. */
+const folderSlack = 1024
+
 export interface PublicationComponents extends EditorContext {
   readonly upload: () => PeerAdderComponents
   readonly makeRoom: VersionPruner['makeRoom']
@@ -154,12 +157,10 @@ export class Publication {
       readerOf: (version) => blockReader(this.#components, version),
       relyOnCurrent: async () => void await this.#relyOnBase()
     })
-    for (const each of source.kind === 'edit' ? source.restore ?? [] : []) {
-      meter?.adds()
-      await earlier.restore(each)
-    }
+    const restores = source.kind === 'edit' ? source.restore ?? [] : []
+    for (const each of restores) await earlier.restore(each)
     const entries = checked(earlier.corrected(meter ? boundedEntries(given, meter.limits) : given))
-    const { current } = this.#base?.state ?? {}
+    const { current, versions = [] } = this.#base?.state ?? {}
     const limited = meter && new LimitedFolder(folder, meter, source.kind === 'edit' ? current?.entries : 0)
     const content = await importFolder(
       limited ?? folder,
@@ -168,6 +169,8 @@ export class Publication {
       this.#request
     )
     this.#entries = limited?.entries
+    // An undone removal needs no room, because the account has already had a version of this size.
+    if (restores.length > 0 && versions.every(({ size }) => size + folderSlack < content.size)) limited?.adds()
     // Moved entries are checked at their new paths, where other rules may apply.
     const isPublic = current?.shared === true && current.hidden.every((each) => this.#check?.allowed.includes(each))
     for (const [path, stored] of this.#reliesOnBase && this.#check ? folder.paths() : []) {

@@ -122,6 +122,17 @@ describe('the limits', () => {
     await expect(publish(move('c', 'e'))).rejects.toMatchObject(refusal('quota_exceeded', 'daily limit of 3 uploads'))
   })
 
+  test('admit a restore over the quota, unless the name becomes larger than it was', async () => {
+    const { publish, set } = await setUp()
+    const { cid } = await publish(folder(file('large', 900_000), file('c')))
+    const restore = { ...edit(), restore: [{ path: 'large', version: cid }] }
+    await set({ dailyBytes: 9e6 })
+    await publish({ ...edit(), remove: ['large'] })
+    await publish(restore)
+    await publish(move('large', 'moved'))
+    await expect(publish(restore)).rejects.toMatchObject(refusal('quota_exceeded', 'exceeds the quota'))
+  })
+
   test('of the account replace those of every token, until they are reset', async () => {
     const { publish, set, ana, customer, accounts } = await setUp()
     await expect(publish(new Uint8Array(1.5e6))).rejects.toMatchObject(refusal('quota_exceeded'))
