@@ -71,6 +71,8 @@ export class LiveStream implements Live {
       if (this.#tasks.signal.aborted) return
       this.#wasInterrupted = true
       this.#set('offline')
+      // A peer in this browser still takes files while it is alone, and their events would be lost during a pause.
+      if (this.isIsolated) continue
       await pauseFor(
         this.#clock,
         backoffTime(++failures, this.#firstWait, maxDelay),

@@ -189,11 +189,13 @@ describe('LiveStream', () => {
         })
       })
     }
-    const { live, feed, until } = start({ probe, recheckAfter: 20 })
+    const { live, feed, waits, until } = start({ probe, recheckAfter: 20 })
     await until('live')
     members = 0
     feed.push({ type: 'peer:disconnected', data: 'the last one' })
     await until('offline')
     expect(live.failure).toBe('no other machine is reachable')
+    await vi.waitFor(() => expect(feed.opened).toBe(2))
+    expect(waits.filter((ms) => ms > 20)).toEqual([])
   })
 })
