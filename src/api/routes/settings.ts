@@ -10,7 +10,7 @@ import type { TokenRecord } from '../auth/tokens.ts'
 import { asLoginCode, grantProblem, newToken } from '../auth/tokens.ts'
 import { settingsApi } from '../definitions/settings.ts'
 import { tokensApi } from '../definitions/tokens.ts'
-import { ApiError, badRequest, forbidden, orBadRequest } from '../errors.ts'
+import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, jsonType } from '../http/response.ts'
 import { handle } from './handle.ts'
@@ -99,7 +99,7 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
     handle(tokensApi.login, async ({ clock }, { body: { code } }) => {
       const token = await host.redeemLoginCode(code, clock.now())
       if (token === undefined) {
-        throw forbidden('this login link was used already, or is no longer valid. Ask for a new one')
+        throw new ApiError(403, 'this login link was used already, or is no longer valid. Ask for a new one')
       }
       return { token }
     }),

@@ -283,6 +283,7 @@ test('reads and edits hidden file names, and reveals none of them', async ({ pag
     await expect(dialog.getByRole('listitem')).toHaveText(['removeddivorce.txt'])
     await click(dialog, 'Close')
     await open('medical')
+    await expect(entriesOf(page)).toHaveText(['referral.txt'])
     await page.getByLabel('Files to add').setInputFiles([
       textFile('referral.txt', 'one'),
       textFile('biopsy.txt', 'three')
@@ -313,7 +314,7 @@ test('reads and edits hidden file names, and reveals none of them', async ({ pag
     await expect(entriesOf(page)).toHaveText(['divorce.txt'])
     await expect(edits).toHaveCount(0)
     await drop(page, [textFile('biopsy.txt', 'five')])
-    await expect(page.getByText('now has another key for its file names')).toBeVisible()
+    await expect(page.getByText('the key for the file names has changed. Accept it first')).toBeVisible()
     expect(sent.join()).not.toContain(nextCipher.encrypt('biopsy.txt'))
     await click(page, 'Accept the new key…')
     await answer(page, 'can read the file names that you add', 'Accept')

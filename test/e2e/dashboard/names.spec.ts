@@ -75,6 +75,7 @@ for (const mode of ['server', 'tab']) {
     const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download')])
     expect(await readFile(await download.path(), 'utf8')).toBe('first.txt')
     await expectFits(page)
+    await page.getByRole('navigation', { name: 'Path' }).getByRole('link').first().click()
     await click(page, 'Restore this version')
     await answer(page, 'published as a new version', 'Restore')
     await expect(versionsOf(page)).toHaveCount(6)
@@ -212,7 +213,7 @@ test('publishes uploads under a name, queues edits, and restores a removed name'
   await page.getByLabel('Name', { exact: true }).first().fill(name)
   await expectFits(page)
   await click(page, 'Publish trip')
-  await page.getByRole('link', { name: `published to ${name}` }).click()
+  await page.getByRole('link', { name: `saved in ${name}` }).click()
   await expect(page.locator('.thumbnail img')).toBeVisible()
 
   const held = Promise.withResolvers<undefined>()

@@ -80,7 +80,7 @@ test('marks the files that only this browser has, and continues their uploads', 
   expect(await ctl(node, 'status')).toMatch(/only\.txt.*node.*PINNED/s)
   await goTo(page, 'Settings')
   await click(page, 'Leave the cluster')
-  await answer(page, 'A server has each of these files', 'Leave and delete')
+  await answer(page, 'A server has every file', 'Leave and delete')
   await expect(page.getByRole('heading', { name: 'Choose a machine' })).toBeVisible()
   await page.reload()
   await expect(page.getByRole('heading', { name: 'Choose a machine' })).toBeVisible()

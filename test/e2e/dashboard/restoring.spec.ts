@@ -95,6 +95,7 @@ for (const mode of ['server', 'tab']) {
       await answer(page, '“family” has newer content', 'Restore as a copy')
       await expect(page.getByText('are now in “family (restored)”')).toBeVisible()
       expect(await filesIn()).toEqual({ 'new.txt': 'new' })
+      expect((await names.get('family'))?.conflicts).toEqual([])
       expect(await filesIn((await names.get('family (restored)'))?.current.content)).toEqual({
         'a.txt': 'one',
         'b.txt': 'b',

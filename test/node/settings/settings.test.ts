@@ -93,7 +93,7 @@ it('changes take effect without a restart, and the file keeps its other keys, it
   expect([(await lstat(folder.config)).isSymbolicLink(), (await stat(folder.config)).mode & 0o777])
     .toEqual([true, 0o640])
   expect((await clientOf(historyApi, client).history()).map(({ text }) => text)).toContain(
-    'The storage limit is now 5 MB'
+    'The storage limit is now 5.0 MB'
   )
   await admin.settingsChange({ body: { repair: false } })
   await vi.waitFor(async () => expect(await reconciler()).toBeNull(), 30_000)

@@ -42,7 +42,9 @@ export async function queueUpload (
   if (hidden.length > 0 && entries.length === 0) throw new Error(`“${title}” is shared, so it cannot take hidden files`)
   const question = {
     title: kind === 'edit' ? `Add ${item.title} to “${title}”?` : `Publish a new version of “${title}”?`,
-    details: seen && kind === 'folder' ? await replacementPlan(session, seen.current, entries) : undefined,
+    details: seen && kind !== 'edit'
+      ? await replacementPlan(session, seen.current, kind === 'file' ? undefined : entries)
+      : undefined,
     text: hidden.length === 0 ? note : `${note} Hidden files are left out: ${listText(hidden)}.`,
     ...clashes.length > 0
       ? { action: 'Keep both', alternative: 'Replace' }
@@ -67,6 +69,8 @@ export async function publishUpload (
   options?: PublishOptions
 ): Promise<boolean> {
   const seen = await getName(session, name)
-  const note = 'The upload replaces all of its content. The current version moves to the history.'
+  const note = `The upload replaces all of its content. The current version ${
+    session.account === undefined ? 'moves to the history' : 'can be downloaded for about an hour, and is then deleted'
+  }.`
   return await queueUpload(session, { name, seen, kind: item.isFolder ? 'folder' : 'file', item, note }, options)
 }

@@ -201,7 +201,7 @@ function VersionPage ({ version, stored, details, onChange, ...props }: PageProp
           )}
           {isEditable && (
             <ActionButton icon="trash" verb="remove" blocked={blocked} run={remove}>
-              {path.length > 0 ? `Remove all of “${title}”` : 'Remove'}
+              {path.length + focus.selected.length > 0 ? `Remove all of “${title}”` : 'Remove'}
             </ActionButton>
           )}
         </div>

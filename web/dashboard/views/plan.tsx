@@ -68,14 +68,14 @@ const treeOfUpload = (upload: Upload | undefined): TreeNode =>
     ? { entries: async () => undefined }
     : folderOf(new Map(Array.from(upload, ([name, entry]) => [name, treeOfUpload(entry)])))
 
-/** Lists what changes if an uploaded folder replaces the content of a version. */
+/** Lists what changes if an uploaded folder, or without `entries` a file, replaces the content of a version. */
 export async function replacementPlan (
   session: Session,
   version: NameVersion,
-  entries: readonly UploadEntry[]
+  entries: readonly UploadEntry[] | undefined
 ): Promise<JSX.Element> {
   const root: Upload = new Map()
-  for (const { kind, path } of entries) {
+  for (const { kind, path } of entries ?? []) {
     const names = path.split('/').filter((name) => name !== '')
     const file = kind === 'directory' ? undefined : names.pop()
     let folder = root
@@ -86,5 +86,8 @@ export async function replacementPlan (
     }
     if (file !== undefined) folder.set(file, undefined)
   }
-  return await planOf(treeOf(session, version, {}), treeOfUpload(root), { name: version.name, changed: 'replaced' })
+  return await planOf(treeOf(session, version, {}), treeOfUpload(entries && root), {
+    name: version.name,
+    changed: 'replaced'
+  })
 }

@@ -47,7 +47,7 @@ function Outcome ({ session, upload }: { readonly session: Session, readonly upl
       )
     case 'done': {
       if (publishedAs !== undefined) {
-        const verb = isRepeated(upload) ? 'already in' : 'published to'
+        const verb = isRepeated(upload) ? 'already in' : 'saved in'
         return <a class="upload-name" href={hrefOf('names', publishedAs)}>{verb} {nameTitle(session, publishedAs)}</a>
       }
       const waiting = waitingFilesOf(session).files.get(state.cid)

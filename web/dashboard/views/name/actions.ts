@@ -117,8 +117,8 @@ export async function removeEntries (
     } may still open ${pronoun} in an earlier version. To revoke links, open the Share dialog of “${
       nameTitle(session, name)
     }”. `
-  const text =
-    `${warning}You can get ${subject} back from the history, as long as a version that has ${pronoun} is kept.`
+  const limit = session.account === undefined ? `as long as a version that has ${pronoun} is kept` : 'for about an hour'
+  const text = `${warning}You can get ${subject} back from the history, ${limit}.`
   // Content that cannot be read must not prevent its removal.
   const details = await removalPlan(props, parent, names).catch(() => undefined)
   const question = {

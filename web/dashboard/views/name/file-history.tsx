@@ -56,11 +56,11 @@ function FileHistory (
   return (
     <>
       <ul class="folder versions" aria-label="Versions of the file">
-        {entries.map(({ version, cid, change }) => (
+        {entries.map(({ version, cid, change }, at) => (
           <li key={version.cid}>
             <a href={hrefOfName(state.name, cid === undefined ? [] : stored, version.cid)} onClick={onClose}>
               <span class="entry-name num">{dateOf(version)}</span>
-              {cid !== undefined && cid === now && <Tag>Current</Tag>}
+              {at === 0 && cid !== undefined && cid === now && <Tag>Current</Tag>}
               <span class="version-details">{change}{version.writer && ` · by ${version.writer}`}</span>
             </a>
             {cid !== undefined && cid !== now && mayChange(session) && (

@@ -199,8 +199,7 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
         {keepFor > 0
           && `, and every version for ${
             keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
-          } after it is replaced`}. {calendarText(settings)}{' '}
-        Versions beyond that, and duplicates, are removed after a delay, by default an hour.
+          } after it is replaced`}. {calendarText(settings)} Other versions are usually removed after an hour.
       </p>
     </Panel>
   )

@@ -140,7 +140,7 @@ export function Customers (
         A customer logs in to this dashboard, and sees only their own files.{' '}
         {!isOffered && 'That needs a password for the API.'}
         {customers.length > 0
-          && ` An old version counts with what it does not share with the next, and each with at least ${
+          && ` Usage includes old versions until they are removed. Each version counts as at least ${
             formatBytes(minVersionBytes)
           }.`}
       </p>

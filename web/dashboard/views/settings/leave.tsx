@@ -53,7 +53,7 @@ export async function leave (session: Session): Promise<void> {
       && `No server has confirmed a copy of ${
         plural(files.length, 'item')
       }. Download what you want to keep, or it is lost:`,
-    isOnline && files?.length === 0 && 'A server has each of these files.'
+    isOnline && files?.length === 0 && 'A server has every file that this browser stores.'
   )
   const details = hasFiles
     ? (

@@ -56,7 +56,9 @@ export function LoginLinkDialog ({ session, client, taken = [], existing, onClos
 
   const create = async (): Promise<void> => {
     if (url === undefined) throw new Error('the address must be a URL, such as https://store.example.org')
-    if (taken.some((each) => each.owner === owner)) throw new Error(`there is already a customer “${owner}”`)
+    if (taken.some((each) => each.owner === owner)) {
+      throw new Error(`“${owner}” is already in the list of customers. Change or resume that account`)
+    }
     const maxBytes = customer?.maxBytes ?? typedSize('the quota', quota)
     const { token, loginExpiresAt } = await client.tokens.create({
       owner,
