@@ -1,5 +1,5 @@
 /** Serves the peer's and the process's metrics to Prometheus. Enabled by `observations.metrics`. */
-import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client'
+import { collectDefaultMetrics, Counter, Gauge, Registry } from '@prometheus-io/client'
 import type { Api } from '../../src/api/api.ts'
 import { ApiResponse, empty } from '../../src/api/http/response.ts'
 import type { Readings } from '../../src/api/metrics/cluster-metrics.ts'
