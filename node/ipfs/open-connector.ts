@@ -60,7 +60,7 @@ export async function openConnector (
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
-    const { storageMax, network, pinTimeout, gcInterval, sync, format } = ipfs.helia
+    const { storageMax, network, pinTimeout, gcInterval, sync, format, letDisksSleep } = ipfs.helia
     const publicNetwork = network === 'public' ? ipfs.helia : undefined
     const options = {
       storageMax: BigInt(storageMax),
@@ -69,6 +69,7 @@ export async function openConnector (
       gcInterval,
       sync,
       format,
+      letDisksSleep,
       reserves,
       sources,
       publicBlocks

@@ -7,8 +7,8 @@ import { codeOf } from '../../system/files.ts'
 
 /** The length of a direct read, which must be a multiple of the disk's sector size. */
 const length = 4096
-/** The time in ms for which a successful read is valid. It is a day, so that an idle disk can sleep. */
-const interval = 86_400_000
+/** The time in ms for which a successful read is valid. The first leaves time to report a failure within an hour. */
+const [usualInterval, sleepingInterval] = [55 * 60_000, 86_400_000]
 
 /** Reads the beginning of a file from its disk. Does nothing if the system does not support direct I/O for that file. */
 async function readDirectly (path: string): Promise<void> {
@@ -26,10 +26,16 @@ async function readDirectly (path: string): Promise<void> {
 export class DirectReads {
   /** The time of the last successful read of each file. */
   readonly #readAt = new Map<string, number>()
+  readonly #interval: number
+
+  /** With `letsDisksSleep`, a disk is read only once a day, so that it can stay spun down. */
+  constructor (letsDisksSleep = false) {
+    this.#interval = letsDisksSleep ? sleepingInterval : usualInterval
+  }
 
   /** Rejects if a file cannot be read from its disk. Does nothing while an earlier read is still valid. */
   async check (path: string): Promise<void> {
-    if (performance.now() - (this.#readAt.get(path) ?? -Infinity) < interval) return
+    if (performance.now() - (this.#readAt.get(path) ?? -Infinity) < this.#interval) return
     await readDirectly(path)
     this.#readAt.set(path, performance.now())
   }

@@ -47,6 +47,8 @@ export interface OpenStoreComponents {
 export interface OpenStoreOptions extends Omit<PackOptions, 'databaseFolders'> {
   /** The format of a new store. @default that of `ipfs_connector.helia.format` */
   readonly format?: StoreFormat | undefined
+  /** Whether an idle disk is tested once a day, instead of every hour. @default false */
+  readonly letDisksSleep?: boolean | undefined
 }
 
 /** An open store. It is usable until it is closed or its disk is lost. */
@@ -82,7 +84,7 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   await refuseHalfConverted(folders)
   const format = await formatOf(store) ?? options.format ?? defaultStoreFormat
   const parts = essentialParts(store, format, await readDisks(store))
-  const reads = new DirectReads()
+  const reads = new DirectReads(options.letDisksSleep)
   const { state, id: found } = await identify(peer, parts, reads)
   if (format === 'packs') {
     // Write this marker file before creating the folders. If creation is interrupted, `formatOf` uses it to recognize a

@@ -11,7 +11,7 @@ import { type BlockStorage, type DamageHandler, storedBlock } from '../../../src
 import type { ScanProgress } from '../packs/audit.ts'
 import { IndexDamagedError } from '../packs/pack-index.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
-import { type OpenStore, openStore } from './open-store.ts'
+import { type OpenStore, openStore, type OpenStoreOptions } from './open-store.ts'
 import { Reserves } from './reserves.ts'
 import { WrongDiskError } from './store-id.ts'
 
@@ -23,7 +23,7 @@ const pollInterval = 2000
  */
 const maxScanAtStart = 64 << 20
 
-export interface StoreDiskOptions {
+export interface StoreDiskOptions extends Pick<OpenStoreOptions, 'letDisksSleep'> {
   /** Storage limit in bytes. @default 10 GB */
   readonly storageMax?: bigint | undefined
   /** Whether acknowledged data must survive a power loss, and not only a killed process. @default true */

@@ -121,6 +121,11 @@ export const heliaSchema = schema({
    */
   sync: flag(true, { extension }),
   /**
+   * Whether to [test an idle disk](../reference/recovery.md#a-disk-that-fails-or-hangs) once a day instead of every hour, so that it
+   * can stay spun down. The copies on a dead disk then count for up to a day.
+   */
+  letDisksSleep: flag(false, { extension, hide: 'when zero' }),
+  /**
    * The capacity of the store. The `freespace` metric reports the part that is unused or can be reclaimed, or less if
    * the disk is smaller.
    */

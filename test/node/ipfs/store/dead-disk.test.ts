@@ -22,7 +22,7 @@ async function createDisk (test: TestContext) {
   return { ...disk, folder }
 }
 
-async function open (test: TestContext, peer: string, format: StoreFormat) {
+async function open (test: TestContext, peer: string, format: StoreFormat, letDisksSleep?: true) {
   const store = join(peer, 'helia')
   let failure: Error | undefined
   const opened = await openStore(
@@ -32,7 +32,7 @@ async function open (test: TestContext, peer: string, format: StoreFormat) {
       log: silentLogger.forComponent('helia'),
       lose: (cause) => failure ??= new Error(`the store is lost: ${errorText(cause)}`)
     },
-    { format, storageMax: 10_000_000n }
+    { format, storageMax: 10_000_000n, letDisksSleep }
   )
   // Closing writes to the disk, which may be dead.
   test.onTestFinished(async () => await opened.close().catch(() => {}))
@@ -48,16 +48,27 @@ function shiftedClock (test: TestContext): (hours: number) => void {
   return (hours) => void spy.mockImplementation(() => now() + hours * 3_600_000)
 }
 
-it.for(formats)('lets an idle disk with %s sleep, and notices its death after a day', async (format, test) => {
+it.for(formats)('notices the death of an idle disk with %s within an hour', async (format, test) => {
   const [disk, setHours] = [await createDisk(test), shiftedClock(test)]
   const store = await open(test, disk.folder, format)
   disk.kill()
-  setHours(23)
-  await store.blocks.check()
-  setHours(24)
+  setHours(0.95)
   await vi.waitFor(async () => await expect(store.poll()).rejects.toThrow('the store is lost: EIO'), 10_000)
-  await expect(open(test, disk.folder, format)).rejects.toThrow('EIO: i/o error, read')
 })
+
+it.for(formats)(
+  'on request lets an idle disk with %s sleep, and notices its death after a day',
+  async (format, test) => {
+    const [disk, setHours] = [await createDisk(test), shiftedClock(test)]
+    const store = await open(test, disk.folder, format, true)
+    disk.kill()
+    setHours(23)
+    await store.blocks.check()
+    setHours(24)
+    await vi.waitFor(async () => await expect(store.poll()).rejects.toThrow('the store is lost: EIO'), 10_000)
+    await expect(open(test, disk.folder, format)).rejects.toThrow('EIO: i/o error, read')
+  }
+)
 
 it.for(formats)('notices the death of a disk with %s as soon as a write fails', async (format, test) => {
   const disk = await createDisk(test)
