@@ -8,6 +8,7 @@ import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import type { initFlags } from './flags.ts'
 import { withLock } from './folder-access.ts'
+import { kuboNotice } from './kubo-notice.ts'
 
 type InitFlags = Values<typeof initFlags>
 
@@ -76,6 +77,7 @@ export async function init (context: ServiceContext, source: string | undefined,
         : `peerstore written to ${folder.at('peerstore')} with ${result.peers} entries.\n`
     )
   })
+  if (source === undefined && flags.ipfs === 'kubo') context.err(await kuboNotice(context))
 }
 
 /** Reads the cluster secret (64 hexadecimal characters) from stdin. */

@@ -203,10 +203,12 @@ test('ipfs-cluster-service output matches the golden file', async () => {
     cwd,
     env,
     mask: (text) =>
-      times(text).replaceAll(cwd, '~').replaceAll(hostname(), 'HOST').replaceAll(
-        /(?<![a-z0-9])baf[a-z2-7]{56}\b/g,
-        'BLOCK'
-      ).replaceAll(/(\[label="\d+ \| )[a-z2-7]{4}/g, '$1LAST')
+      // The notice about kubo depends on whether one runs on this computer.
+      times(text).replaceAll(/^.*publishes every file.*\n/gm, '').replaceAll(cwd, '~').replaceAll(hostname(), 'HOST')
+        .replaceAll(
+          /(?<![a-z0-9])baf[a-z2-7]{56}\b/g,
+          'BLOCK'
+        ).replaceAll(/(\[label="\d+ \| )[a-z2-7]{4}/g, '$1LAST')
   })
   await expect(shown).toMatchFileSnapshot('golden/service.txt')
 }, 300_000)

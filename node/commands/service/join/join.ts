@@ -26,6 +26,7 @@ import { CommandError, doing, runningText } from '../context.ts'
 import { localDocument } from '../folder-access.ts'
 import { takeFreePorts } from '../free-ports.ts'
 import { promptSecret } from '../init.ts'
+import { kuboNotice } from '../kubo-notice.ts'
 import { notForReaders, portableOffer } from '../portable.ts'
 import { useCrdtState, withStore } from '../state/crdt-store.ts'
 import { saveFormerPins } from './former-pins.ts'
@@ -341,6 +342,7 @@ export async function join (
     })
   }
   if (invitation !== undefined) await doing(joining, async () => await markUsed(context, invitation))
+  if (isNew) err(await kuboNotice(context))
   const names = overridingVariables(await readDocument(folder), environment)
   if (names.length > 0) {
     err(
