@@ -9,7 +9,7 @@ const wait = { timeout: 120_000, intervals: [250] }
 
 test('one command locks out a running server, and its copies are replaced', async ({ machines, browser, tabs }) => {
   const first = await machines.start('first')
-  const withSecret = await first.pinswarm('invite')
+  const withSecret = await first.pinswarm('invite --with-secret')
   const [second, rogue] = [await machines.join('second', first), await machines.join('rogue', first)]
   const connectedAt = performance.now()
   const tab = await tabs.open(browser)
@@ -63,7 +63,7 @@ test('one command locks out a running server, and its copies are replaced', asyn
 test('the dashboard asks about unlisted machines, and forces a revocation only on request', async ({ machines, page }) => {
   const first = await machines.start('first')
   const laptop = await machines.join('laptop', first)
-  const attic = await machines.start('attic', 'join', await first.pinswarm('invite'))
+  const attic = await machines.start('attic', 'join', await first.pinswarm('invite --with-secret'))
   await expect.poll(first.servers, wait).toBe(3)
   await first.add('single', '--copies=1', `--allocations=${await laptop.id()}`, '--wait')
   await expect(first.pinswarm('peers mode closed')).rejects.toThrow(/attic +unlisted.*nothing was changed/s)

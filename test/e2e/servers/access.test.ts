@@ -88,7 +88,7 @@ test('changing the secret locks out a machine that keeps running', async () => {
 test.runIf(process.platform === 'linux')('a terminal asks before the mode changes, and shows the roles', async () => {
   const machines = newMachines()
   const first = await machines.start('first')
-  const second = await machines.start('second', 'join', await first.pinswarm('invite'))
+  const second = await machines.start('second', 'join', await first.pinswarm('invite --with-secret'))
   await expect.poll(first.roles, wait).toHaveProperty('second')
   expect(await first.onTerminal('peers mode closed', 'm\nn\n')).toMatch(/second \(online\).*nothing was changed/s)
   expect(await first.pinswarm('peers mode restricted --unlisted second')).toContain('is now restricted')

@@ -26,7 +26,7 @@ test('a server from `init` can revoke, and its rebuilt folder does not start wit
   const first = await machines.create('first')
   await first.pinswarm('service init --ipfs helia')
   await first.start()
-  const piped = await first.pinswarm('invite')
+  const piped = await first.pinswarm('invite --with-secret')
   const [second, rogue] = [await machines.start('second', 'join', piped), await machines.join('rogue', first)]
   await expect.poll(first.servers).toBe(3)
   await expect.poll(first.roles).toHaveProperty('second')
@@ -42,7 +42,7 @@ test('a server from `init` can revoke, and its rebuilt folder does not start wit
 
   const [path, list] = [await listFile(first), await readFile(await listFile(second))]
   await keepOnly(first)
-  await expect(first.pinswarm('invite')).rejects.toThrow('is missing')
+  await expect(first.pinswarm('invite --with-secret')).rejects.toThrow('is missing')
   await expect(first.pinswarm('config check')).rejects.toThrow('1 error')
   for (const _ of [1, 2]) await expect(first.start()).rejects.toThrow(/Copy that file.*member-list new/s)
   await writeFile(path, list)
@@ -64,7 +64,7 @@ test('simultaneous first invitations create one list', async () => {
   const server = await machines.create('server')
   await server.pinswarm('service init --ipfs helia')
   await server.start()
-  await Promise.all([1, 2, 3].map(async () => await server.pinswarm('invite')))
+  await Promise.all([1, 2, 3].map(async () => await server.pinswarm('invite --with-secret')))
   expect((await readdir(server.folder)).filter((name) => name.startsWith('members-'))).toHaveLength(1)
   await server.stop()
 })
@@ -91,7 +91,7 @@ test("a server that joins again does not bring in a revoked machine's removal", 
   await expect.poll(attic.roles).toHaveProperty('cellar')
   await expect.poll(attic.roles).toHaveProperty('thief')
   // Go's procedure must not end with a list for each server that invites.
-  await cellar.pinswarm('invite')
+  await cellar.pinswarm('invite --with-secret')
   expect(await cellar.pinswarm('peers mode')).toContain('has no member list')
   const kept = await attic.add('kept', '--wait')
   await attic.pinswarm('peers manage --yes')

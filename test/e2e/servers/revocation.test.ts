@@ -7,7 +7,7 @@ const machines = sharedMachines()
 
 test('a revoked machine can neither read nor change files, and a reader can only read them', async () => {
   const first = await machines.start('first')
-  const withSecret = await first.pinswarm('invite')
+  const withSecret = await first.pinswarm('invite --with-secret')
   const [second, rogue] = [await machines.join('second', first), await machines.join('rogue', first)]
   await expect.poll(first.servers).toBe(3)
   const kept = await first.add('kept', '--wait')

@@ -28,7 +28,7 @@ test('an idle tab closes all but three connections, and dials another tab for it
   test.setTimeout(300_000)
   const first = await machines.start('one')
   for (const name of ['two', 'three', 'four', 'five']) await machines.join(name, first)
-  const join = /#join=[\w-]+/.exec(await first.pinswarm('invite'))?.[0] ?? ''
+  const join = /#join=[\w-]+/.exec(await first.pinswarm('invite --with-secret'))?.[0] ?? ''
   const [reader, holder] = [await tabs.open(browser), await tabs.open(browser)]
   const sockets = new Set<object>()
   reader.on('websocket', (socket) => {

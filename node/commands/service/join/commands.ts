@@ -9,9 +9,9 @@ export const inviteCommand = command({
 
 With --uses, --expires or --public, the invitation contains a key, which this machine exchanges for the cluster secret. This
 machine must be running and reachable at that time. If the cluster has a member list, this is the default of
-\`pinswarm invite\` on a terminal.
+\`pinswarm invite\`.
 
-Otherwise, the invitation contains the cluster secret itself, and never expires. Piped or redirected, the command then
+Otherwise, or with --with-secret, the invitation contains the cluster secret itself, and never expires. Piped or redirected, the command then
 also prints the other ways to join and a QR code. A closed cluster has no such invitations.
 
 The role \`member\` may change the pinset, and \`reader\` only follows it. A restricted or closed cluster enforces the role.
@@ -26,6 +26,7 @@ In an open one, only \`consensus.crdt.trusted_peers\` of the other machines deci
     public: toggle('admit any number of readers, without an expiry; this makes all content public'),
     list: toggle("list this machine's invitations"),
     cancel: optional('id', 'cancel an invitation'),
+    withSecret: toggle('include the cluster secret, so that it admits any number of machines for good'),
     noSecret: toggle('omit the cluster secret; the new member is asked for it'),
     phone: toggle('turn on the join page, and print a link and QR code for a phone or another computer'),
     url: optional('url', "address of a dashboard that is deployed elsewhere (default: this machine's dashboard)")

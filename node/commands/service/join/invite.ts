@@ -32,6 +32,7 @@ export interface InviteFlags {
   readonly list: boolean
   readonly cancel?: string | undefined
   readonly noSecret: boolean
+  readonly withSecret: boolean
   readonly phone: boolean
   readonly url?: string | undefined
 }
@@ -311,11 +312,14 @@ const isSet = (flag: string | boolean | undefined): boolean => flag !== undefine
 const hasTerms = (flags: InviteFlags): boolean => [flags.uses, flags.expires, flags.public].some(isSet)
 
 function checkCombination (flags: InviteFlags): void {
-  const creates = hasTerms(flags) || [flags.role, flags.noSecret, flags.phone, flags.url].some(isSet)
+  const creates = hasTerms(flags) || [flags.role, flags.noSecret, flags.withSecret, flags.phone, flags.url].some(isSet)
   if ([creates, flags.list, flags.cancel].filter(isSet).length > 1) {
     throw new CommandError('', '--list and --cancel cannot be combined with other options')
   }
   if (flags.cancel === '') throw new CommandError('', '--cancel needs an ID from --list')
+  if (flags.withSecret && (flags.noSecret || hasTerms(flags))) {
+    throw inviteError('--with-secret cannot be combined with --no-secret, --uses, --expires or --public')
+  }
   if (flags.noSecret && hasTerms(flags)) {
     throw inviteError('an invitation with --uses, --expires or --public never contains the secret. Omit --no-secret')
   }
@@ -323,14 +327,9 @@ function checkCombination (flags: InviteFlags): void {
   if (flags.phone && flags.url !== undefined) throw inviteError('use either --phone or --url')
 }
 
-/**
- * Returns true if the invitation should contain an invitation key instead of the cluster secret. When a script runs
- * `invite`, a key is used only with `--uses`, `--expires` or `--public`, because the script may reuse one invitation
- * many times.
- */
-const wantsKey = ({ program, outIsTerminal }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
-  hasTerms(flags)
-  || (program === 'pinswarm' && outIsTerminal === true && cluster.memberListKey !== '' && !flags.noSecret)
+/** Returns true if the invitation should contain an invitation key instead of the cluster secret. */
+const wantsKey = ({ program }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
+  hasTerms(flags) || (program === 'pinswarm' && cluster.memberListKey !== '' && !flags.noSecret && !flags.withSecret)
 
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   if (flags.role !== undefined && flags.role !== 'member' && flags.role !== 'reader') {

@@ -112,7 +112,7 @@ it('replaces the key of the member list, and nothing else, when a machine joins 
 it('gives scripts an invitation that earlier releases accept, unless the cluster is closed', async () => {
   const { peer, invite, onTerminal, post } = await startManager()
   const { key } = await membershipIn(peer.folder)
-  for (const { stdout } of [await invite(), await onTerminal(runService)]) {
+  for (const { stdout } of [await invite('--with-secret'), await onTerminal(runService)]) {
     expect(decodeAsReleased(stdout, true)).toMatchObject({ secret })
     expect(decodeJoinLink(stdout, true)).toMatchObject({ memberListKey: key })
   }
@@ -120,7 +120,8 @@ it('gives scripts an invitation that earlier releases accept, unless the cluster
   expect(() => decodeAsReleased(stdout, true)).toThrow('unsupported join link version')
 
   await post('/members/mode', { mode: 'closed' })
-  expect(await invite()).toMatchObject(failure('this cluster is closed'))
+  expect(await invite('--with-secret')).toMatchObject(failure('this cluster is closed'))
+  expect(await invite()).toMatchObject({ code: 0, stdout: expect.stringContaining('pinswarm join') })
   expect((await fetch(`${peer.base}/invite`)).status).toBe(409)
   expect((await onTerminal(runStart)).stdout).toMatch(/pinswarm join eyJ2Ijoz.*#join=eyJ2Ijoz/s)
 })
