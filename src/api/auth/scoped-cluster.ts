@@ -134,6 +134,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       throw forbidden('this CID is already pinned, and giving it an earlier expiry needs the scope unpin')
     }
   }
+  const isProtected = ({ metadata }: Pin): boolean => metadata[ownerKey] !== owner && !hasScope(grant, 'unpin')
+  const guards = { checkReplaced, isProtected }
   const mayRead = hasScope(grant, 'read')
   /**
    * Removes the name, metadata and origins that `result` inherited from the pin `source`, if that pin belongs to
@@ -154,7 +156,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
    */
   const copying = async (cid: CID | undefined, { signal }: AbortOptions, make: () => Promise<Pin>): Promise<Pin> => {
     const source = mayRead || cid === undefined ? undefined : await existing(cid, signal)
-    return hiding(await make(), source)
+    return visible(hiding(await make(), source))
   }
   const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
@@ -231,7 +233,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
         pin: owned(options.pin),
         beforePins,
         restrict,
-        checkReplaced,
+        ...guards,
         onExisting
       })
     } finally {
@@ -284,7 +286,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)
       const wanted = isUpdate ? await updating(options, abort) : options
-      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), { ...abort, checkReplaced })
+      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), { ...abort, ...guards })
       return await copying(pinUpdate ?? cid, abort, async () => await reserved(cid, make))
     },
     pinPath: async (path, options = {}, abort = {}) => {
@@ -292,7 +294,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       checkNewName(options.name)
       checkMetadata(options)
       const wanted = await updating(options, abort)
-      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), { ...abort, checkReplaced })
+      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), { ...abort, ...guards })
       return await copying(options.pinUpdate, abort, async () => await reserved(undefined, make))
     },
     unpin: async (cid, options = {}) => {

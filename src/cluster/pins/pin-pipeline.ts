@@ -35,7 +35,7 @@ import { NoDestinationsError, requireCopies } from './copies.ts'
 import type { DeferredAdds } from './deferred-adds.ts'
 import type { MetricsWait } from './metrics-wait.ts'
 import { invalidPin, preparePin, type ReplicationDefaults } from './pin-rules.ts'
-import { mergedPin, RepeatedAdd, type RepeatedAddComponents, union } from './repeated-add.ts'
+import { mergedPin, RepeatedAdd, type RepeatedAddComponents, strengthenedPin, union } from './repeated-add.ts'
 import { choosingResponsive } from './responsive-holders.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
 import { hasHigherFactor } from './shards.ts'
@@ -67,6 +67,7 @@ interface Submission extends PipelineRequest {
   readonly existing: Pin | undefined
   /** The requested pin. For an add, it has the options that it keeps from the existing pin. */
   readonly merged: Pin
+  readonly isProtecting: boolean
   readonly defaults: ReplicationDefaults
   readonly isDeferred: boolean
   /** The holders that have confirmed their copy. Only an add asks them. */
@@ -116,7 +117,12 @@ export class PinPipeline {
   async submit (given: Pin, options: AddedPinOptions = {}): Promise<Pin> {
     this.#refuseFollower()
     const abort = { signal: options.signal }
-    const submission = await this.#survey(this.#tab.place(this.#requestOf(given, options)), abort)
+    const request = this.#tab.place(this.#requestOf(given, options))
+    let submission = await this.#survey(request, abort)
+    // An upload has chosen its own holders, so only a merge lets a protected pin keep its present ones.
+    if (submission.isProtecting && !request.keep && (request.origin === 'upload' || given.type !== 'pin')) {
+      submission = await this.#survey({ ...request, keep: {} }, abort)
+    }
     const { existing, isDeferred, delivery, intact, wasLost } = submission
     const valid = await this.#validate(submission, options)
     const pin = isDeferred ? await this.#defer(submission, valid, abort) : await this.#commit(submission, valid, abort)
@@ -128,7 +134,7 @@ export class PinPipeline {
   }
 
   /** Returns the request for a pin. An add is merged into the deferred add of the same content, if there is one. */
-  #requestOf (pin: Pin, { keep, delivery }: AddedPinOptions): PipelineRequest {
+  #requestOf (pin: Pin, { keep, delivery, isProtected }: AddedPinOptions): PipelineRequest {
     const { deferred } = this.#components
     const earlier = keep && deferred?.get(pin.cid)
     return {
@@ -136,6 +142,7 @@ export class PinPipeline {
       keep: keep && earlier
         ? { ...keep, keepName: earlier.keepName && keep.keepName, keepCopies: earlier.keepCopies && keep.keepCopies }
         : keep,
+      isProtected,
       origin: delivery !== undefined ? 'upload' : earlier === undefined ? 'cid' : 'resumed',
       delivery,
       canDefer: keep !== undefined && deferred !== undefined,
@@ -151,8 +158,10 @@ export class PinPipeline {
     const isSource = await this.#tab.isSource(request, abort)
     const { existing, isDeferred } = await this.#replaced(request, abort)
     const defaults = this.#tab.defaults(request, isSource && existing === undefined)
-    const merged = keep && existing ? mergedPin(requested, existing, keep) : requested
-    return { ...request, existing, merged, defaults, isDeferred, intact, wasLost }
+    const kept = keep && existing ? mergedPin(requested, existing, keep) : requested
+    const isProtecting = existing !== undefined && request.isProtected?.(existing) === true
+    const merged = isProtecting ? strengthenedPin(kept, existing) : kept
+    return { ...request, existing, merged, isProtecting, defaults, isDeferred, intact, wasLost }
   }
 
   /** Returns the pin with its defaults. Throws if it is invalid, or may not replace the existing pin. */
@@ -194,7 +203,7 @@ export class PinPipeline {
    * again while it could undo an unshare that has no withdrawal.
    */
   async #replaced (
-    { requested, keep, canDefer, isLocalOnly }: PipelineRequest,
+    { requested, keep, canDefer, isLocalOnly, isProtected }: PipelineRequest,
     abort: AbortOptions
   ): Promise<Pick<Submission, 'existing' | 'isDeferred'>> {
     const { lookup, options } = this.#components
@@ -202,7 +211,8 @@ export class PinPipeline {
     // A request that keeps the options inherits the mark, and one that replaces them copies it. If the former has a
     // mark of its own, that is a new decision to share.
     const keepsMark = ({ pin }: FoundPin): boolean =>
-      pin !== undefined && isShared(pin) && keepsOptions !== isShared(requested)
+      pin !== undefined && isShared(pin)
+      && (isShared(requested) ? !keepsOptions : keepsOptions || isProtected?.(pin) === true)
     let found = await lookup.forWrite(requested.cid, abort)
     if (keepsMark(found)) {
       const objection = await lookup.objectionToExposure(abort, found.isLookedUp)
@@ -310,7 +320,8 @@ export class PinPipeline {
   }
 
   /** Creates a pin as a copy of the pin `from`, with the same allocations. The old pin stays in the pinset. */
-  async #update (requested: Pin, from: CID, { checkReplaced, ...abort }: PinCallOptions): Promise<Pin> {
+  async #update (requested: Pin, from: CID, options: PinCallOptions): Promise<Pin> {
+    const { checkReplaced, isProtected, ...abort } = options
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
     const existing = await this.#existing(from, 'add', abort)
@@ -331,6 +342,7 @@ export class PinPipeline {
       name: requested.name === '' ? existing.name : requested.name,
       expireAt: requested.expireAt !== undefined && requested.expireAt > now ? requested.expireAt : existing.expireAt
     }
+    if (replaced && isProtected?.(replaced) === true) return await this.submit({ ...copy, allocations: [] }, options)
     const pin = guardVersion(copy, replaced)
     if (replaced !== undefined) checkReplaced?.(pin, replaced)
     await this.#components.withdrawals.byUser(replaced, pin, async () => await log.put(pin, abort), abort)

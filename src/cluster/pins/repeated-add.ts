@@ -12,6 +12,7 @@ import type { Delivery, KeepOptions } from '../../content/adder/adder.ts'
 import { keptOptions, laterExpiry } from '../../model/pin/kept-options.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
+import { isShared, shareKey } from '../../model/pin/sharing.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders } from '../holders/holders.ts'
 import { confirmationLifetime } from '../holders/timing.ts'
@@ -64,6 +65,23 @@ export function mergedPin (requested: Pin, existing: Pin, { keepName, keepCopies
     replicationFactorMax: higherFactor(merged.replicationFactorMax, existing.replicationFactorMax)
   }
   return restrict?.(pin, existing) ?? pin
+}
+
+/**
+ * Returns what a request may make of a protected pin: it can add copies, blocks, origins and a share mark. The pin keeps
+ * its name, its metadata and its holders. The caller must check the expiry.
+ */
+export function strengthenedPin (requested: Pin, existing: Pin): Pin {
+  const pin = mergedPin(requested, existing, { keepName: true, keepCopies: true })
+  // A shared direct pin would make more blocks public if it became recursive.
+  const { mode, maxDepth } = existing.type === 'pin' && (existing.maxDepth < 0 || isShared(existing)) ? existing : pin
+  return {
+    ...pin,
+    ...pin.type === 'pin' && { mode, maxDepth, expireAt: requested.expireAt },
+    metadata: { ...existing.metadata, ...isShared(requested) && { [shareKey]: requested.cid.toString() } },
+    origins: [...new Map([...existing.origins, ...requested.origins].map((each) => [String(each), each])).values()],
+    userAllocations: []
+  }
 }
 
 export class RepeatedAdd {

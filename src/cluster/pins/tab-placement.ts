@@ -19,6 +19,7 @@ export interface PipelineRequest {
   readonly requested: Pin
   /** Set for an add, which is merged into an existing pin instead of replacing it. */
   readonly keep: KeepOptions | undefined
+  readonly isProtected?: ((existing: Pin) => boolean) | undefined
   /** `resumed` is the commit of a deferred add. Like `cid`, it sends no blocks. */
   readonly origin: 'upload' | 'cid' | 'resumed'
   /** The result of the upload. `place` removes the spare copy in the tab, or the result if the tab is offline. */

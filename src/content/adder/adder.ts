@@ -33,6 +33,8 @@ export interface KeepOptions {
 export interface PinCallOptions extends AbortOptions {
   /** Called before a pin replaces an existing one. It throws to refuse the change. @internal */
   readonly checkReplaced?: ((pin: Pin, existing: Pin) => void) | undefined
+  /** Returns true for an existing pin that the request may only strengthen. @internal */
+  readonly isProtected?: ((existing: Pin) => boolean) | undefined
 }
 
 /** Describes the pin that the added content already had before the add operation. */

@@ -210,6 +210,7 @@ export class ShardSink implements BlockSink {
         delivery,
         keep,
         checkReplaced: this.#options.checkReplaced,
+        isProtected: this.#options.isProtected,
         onCommitted
       })
     } catch (error) {

@@ -81,6 +81,7 @@ export class SingleSink implements BlockSink {
             delivery,
             keep: keepOf(this.#options),
             checkReplaced: this.#options.checkReplaced,
+            isProtected: this.#options.isProtected,
             onCommitted: (_, replaced, wasLost) => reportExisting(this.#options, replaced, wasLost)
           }
         )

@@ -220,7 +220,7 @@ export type ExistingPinToken = keyof typeof existingPinTokens
 
 /**
  * The callers for which a request shortens the life of another owner's pin, `:cid`. `:expiring` is the caller's own pin,
- * which expires soon. The IPFS proxy accepts no tokens.
+ * which expires soon. The IPFS proxy accepts only admins.
  */
 export const existingPinTable: ReadonlyArray<readonly [request: string, callers: readonly ExistingPinToken[]]> = [
   ['POST /pins/:cid?name=own/new&expire-in=1h', ['pin and unpin']],

@@ -11,7 +11,7 @@ import { testCid } from '../../../contract/values.ts'
 import { EditingCluster } from '../../features/editing/editing-cluster.ts'
 import { existingPinTable, type ExistingPinToken, existingPinTokens } from './access-table.ts'
 
-const [hour, expiring] = [3_600_000, testCid(1)]
+const [hour, expiring, lasting] = [3_600_000, testCid(1), testCid(2)]
 
 function bodyOf (route: string, cid: string, expiry: number): FormData | string | null {
   if (route.startsWith('POST /pinset/')) return JSON.stringify({ cids: [cid], set: { expire_at: new Date(expiry) } })
@@ -22,8 +22,8 @@ function bodyOf (route: string, cid: string, expiry: number): FormData | string 
   return form
 }
 
-/** Returns true if the request leaves the file with an earlier expiry, or removes it. */
-async function shortens (route: string, caller: ExistingPinToken, lifetime: number | undefined): Promise<boolean> {
+/** Returns the pin of another owner before and after a request. */
+async function outcomeOf (route: string, caller: ExistingPinToken, lifetime?: number) {
   const cluster = await EditingCluster.of({})
   const [{ peer }, { clock }] = [cluster.at(0), cluster]
   const { token, record } = await newToken({ owner: 'ana', ...existingPinTokens[caller] }, 0)
@@ -45,13 +45,36 @@ async function shortens (route: string, caller: ExistingPinToken, lifetime: numb
     (await added.json() as Array<{ cid: string, name: string }>).find(({ name }) => name === 'file')?.cid ?? ''
   )
   const expireAt = lifetime && clock.now() + lifetime
-  await peer.consensus.log.put({ ...await peer.pinGet(cid), name: 'own/file', metadata: { owner: 'bo' }, expireAt })
+  const before = { ...await peer.pinGet(cid), name: 'own/file', metadata: { owner: 'bo', kind: 'tax' }, expireAt }
+  await peer.consensus.log.put(before)
+  await peer.pin(lasting, { name: 'own/lasting', metadata: { owner: 'ana' } })
   await peer.pin(expiring, { name: 'own/expiring', metadata: { owner: 'ana' }, expireAt: clock.now() + hour })
 
-  await send(route, `Bearer ${token}`, cid.toString())
-  const after = await peer.consensus.log.pinset.get(cid)
-  return after === undefined || (after.expireAt ?? Infinity) < (expireAt ?? Infinity) - 1000
+  const { ok } = await send(route, `Bearer ${token}`, cid.toString())
+  return { ok, before, after: await peer.consensus.log.pinset.get(cid) }
 }
+
+/** Returns true if the request leaves the file with an earlier expiry, or removes it. */
+async function shortens (route: string, caller: ExistingPinToken, lifetime: number | undefined): Promise<boolean> {
+  const { before, after } = await outcomeOf(route, caller, lifetime)
+  return after === undefined || (after.expireAt ?? Infinity) < (before.expireAt ?? Infinity) - 1000
+}
+
+const weaker = 'name=own/new&meta-kind=other&replication-min=1&replication-max=1'
+
+test.for([
+  `POST /pins/:cid?${weaker}`,
+  `POST /pins/ipfs/:cid?${weaker}`,
+  `POST /pins/:cid?pin-update=${lasting.toString()}`,
+  `POST /add?${weaker}`,
+  `POST /add?${weaker}&shard=true`,
+  'pinsvc POST /pins'
+])('%s replaces the pin of another owner only with the scope unpin', async (route) => {
+  const { ok, before, after } = await outcomeOf(route, 'pin')
+  const { name, metadata, replicationFactorMin, replicationFactorMax, maxDepth } = before
+  expect([ok, after]).toMatchObject([true, { name, metadata, replicationFactorMin, replicationFactorMax, maxDepth }])
+  expect((await outcomeOf(route, 'pin and unpin')).after?.metadata['owner']).toBe('ana')
+})
 
 test.for(existingPinTable)(
   '%s shortens the life of a file only for the callers of the table',
