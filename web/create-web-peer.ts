@@ -25,7 +25,7 @@ import { clusterKey } from '../src/network/join/cluster-key.ts'
 import type { JoinLink } from '../src/network/join/join-link.ts'
 import type { PinsFilter } from '../src/pinset/reader/pinset.ts'
 import { checkPage } from './check-page.ts'
-import { asDenied, LeftError, SleepingTabError, WebRtcDirectUnsupportedError } from './errors.ts'
+import { asDenied, LeftError, SleepingTabError } from './errors.ts'
 import { TabHelia } from './helia/tab-helia.ts'
 import { LocalOnlyContent } from './ipfs/local-only.ts'
 import { streamUrl } from './media/worker-client.ts'
@@ -38,7 +38,7 @@ import { Election } from './tabs/election.ts'
 import { resumable } from './tabs/resumable.ts'
 import { browserDns } from './transport/dns.ts'
 import { checkLinkAddresses } from './transport/loopback.ts'
-import { isBlockedByBrowser } from './transport/webrtc-direct.ts'
+import { whyBlocked } from './transport/webrtc-direct.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
 /** A placeholder origin, because requests never leave the browser. */
@@ -155,14 +155,15 @@ class TabPeer implements WebPeer {
   }
 
   async connected (options: AbortOptions = {}): Promise<void> {
-    let isBlocked: Promise<boolean> | undefined
+    let blockage: Promise<Error | undefined> | undefined
     let dialingSince = performance.now()
     await this.#lifecycle.connected(options, async (run) => {
       if (this.#role === 'follower') await this.#askLeader(run, options)
       if (this.#role === 'electing') dialingSince = performance.now()
       if (this.connection === 'connected' || performance.now() - dialingSince < fallbackTimeout) return
       checkLinkAddresses(this.joined.addresses)
-      if (await (isBlocked ??= isBlockedByBrowser(this.joined.addresses))) throw new WebRtcDirectUnsupportedError()
+      const error = await (blockage ??= whyBlocked(this.joined.addresses))
+      if (error !== undefined) throw error
     })
   }
 

@@ -44,18 +44,19 @@ export class UnsupportedPageError extends Error {
 
 /**
  * No address of the join link has connected, and its `/webrtc-direct` addresses need something that is missing: WebRTC
- * in the browser, or version 2 of WebRTC Direct on the server.
+ * in the browser, its permission to reach the local network, or version 2 of WebRTC Direct on the server.
  */
 export class WebRtcDirectUnsupportedError extends Error {
   override name = 'WebRtcDirectUnsupportedError'
-  constructor () {
+  /** @param reason Replaces the default message. */
+  constructor (reason?: string) {
     const [cause, remedy] = 'WorkerGlobalScope' in globalThis
       ? ['a worker', 'Run the peer in the page']
       : ['this browser', 'Use a browser with WebRTC']
     super(
-      'RTCPeerConnection' in globalThis
+      reason ?? ('RTCPeerConnection' in globalThis
         ? 'this browser needs version 2 of /webrtc-direct, and no server of the join link has responded to it. Upgrade the server to pinswarm 0.7.0 or later. If it has that version, check that it is running, and that no firewall blocks its UDP port'
-        : `${cause} does not support /webrtc-direct, and the join link has no other address that this page can reach. ${remedy}, or get a new link from a peer that has a /tls/ws address`
+        : `${cause} does not support /webrtc-direct, and the join link has no other address that this page can reach. ${remedy}, or get a new link from a peer that has a /tls/ws address`)
     )
   }
 }

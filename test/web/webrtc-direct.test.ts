@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it } from 'vitest'
-import { dependsOnWebRtcDirect, isBlockedByBrowser } from '../../web/transport/webrtc-direct.ts'
+import { dependsOnWebRtcDirect, whyBlocked } from '../../web/transport/webrtc-direct.ts'
 
 const direct = '/ip4/203.0.113.7/udp/9098/webrtc-direct'
 const plain = '/ip4/203.0.113.7/tcp/9098/ws'
@@ -19,5 +19,5 @@ it.each([
 })
 
 it('does not report a browser that accepts replaced ICE credentials', async () => {
-  expect(await isBlockedByBrowser([multiaddr(direct)])).toBe(false)
+  expect(await whyBlocked([multiaddr(direct)])).toBeUndefined()
 })

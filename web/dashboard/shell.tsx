@@ -2,7 +2,8 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Headline } from '../../src/api/overview/headline.ts'
-import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
+import { deniedAccess, whyBlocked } from '../transport/webrtc-direct.ts'
+import { capitalized } from './format.ts'
 import { FilesView, Frame, sectionOf } from './frame.tsx'
 import type { Route } from './route.ts'
 import { hrefOf, redirect, useRoute } from './route.ts'
@@ -35,7 +36,7 @@ function useConnectionState ({ live, peer }: Session, { situation }: Health): Co
   const state = useLiveState(live)
   const [isBlocked, setBlocked] = useState(false)
   useEffect(() => {
-    void isBlockedByBrowser(peer?.joined.addresses ?? []).then(setBlocked)
+    void whyBlocked(peer?.joined.addresses ?? []).then((error) => setBlocked(error !== undefined))
   }, [peer, state])
   if (situation?.kind === 'revoked') return 'revoked'
   return state === 'offline' && live.isIsolated && isBlocked ? 'blocked' : state
@@ -127,11 +128,15 @@ function Banner ({ session }: { readonly session: Session }): JSX.Element {
   )
 }
 
-function BlockedBanner (): JSX.Element {
+function BlockedBanner ({ session: { peer } }: { readonly session: Session }): JSX.Element {
+  const [denial, setDenial] = useState<string>()
+  useEffect(() => void deniedAccess(peer?.joined.addresses ?? []).then(setDenial), [peer])
   return (
     <div class="banner" role="status">
       <Icon name="offline" />
-      {'RTCPeerConnection' in globalThis
+      {denial !== undefined
+        ? <p>{capitalized(denial)}. Until then, your changes stay in this browser.</p>
+        : 'RTCPeerConnection' in globalThis
         ? (
           <p>
             This browser needs version 2 of WebRTC Direct, and no server has responded to it. Ask the cluster’s operator
@@ -177,7 +182,7 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       }
       banners={
         <>
-          {state === 'blocked' && <BlockedBanner />}
+          {state === 'blocked' && <BlockedBanner session={session} />}
           {state === 'offline' && (view !== 'overview' || health.situation === undefined) && (
             <Banner session={session} />
           )}

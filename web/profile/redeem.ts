@@ -7,11 +7,10 @@ import { redeem } from '../../src/network/join/redeem.ts'
 import type { Introduction, Welcome } from '../../src/network/join/welcome.ts'
 import { InvitationError } from '../../src/network/join/welcome.ts'
 import { webRtcTransports } from '../../src/network/transport/webrtc/webrtc.ts'
-import { WebRtcDirectUnsupportedError } from '../errors.ts'
 import { directDialer } from '../transport/direct-dialer.ts'
 import { browserDns } from '../transport/dns.ts'
 import { withLoopbackRule } from '../transport/loopback.ts'
-import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
+import { whyBlocked } from '../transport/webrtc-direct.ts'
 import type { WebPeerOptions } from '../web-peer.ts'
 
 export async function redeemInPage (
@@ -29,6 +28,6 @@ export async function redeemInPage (
     return await redeem(newcomer, { key, addresses, name, heads })
   } catch (error) {
     const isUnreachable = error instanceof InvitationError && error.reason === 'unreachable'
-    throw isUnreachable && await isBlockedByBrowser(addresses) ? new WebRtcDirectUnsupportedError() : error
+    throw (isUnreachable ? await whyBlocked(addresses) : undefined) ?? error
   }
 }

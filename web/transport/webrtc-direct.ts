@@ -1,7 +1,10 @@
 /** Detects that the browser may be the reason why a tab cannot connect over `/webrtc-direct`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { localAccessCause } from '../../src/api/client/browser/local-network.ts'
 import { isWebRtcDirect } from '../../src/network/transport/addresses.ts'
+import { WebRtcDirectUnsupportedError } from '../errors.ts'
 import { hasResponded } from './direct-dialer.ts'
+import { mayDial } from './loopback.ts'
 
 /**
  * Returns true if a page depends on the `/webrtc-direct` addresses of a join link. On an HTTPS page, plain
@@ -38,12 +41,25 @@ async function needsVersion2 (): Promise<boolean> {
   }
 }
 
+/** Explains the silence of the addresses in the local network, if the user has denied this page access to it. */
+export async function deniedAccess (addresses: readonly Multiaddr[]): Promise<string | undefined> {
+  for (const address of addresses.filter((each) => isWebRtcDirect(each) && mayDial(each))) {
+    const { name, value = '' } = address.getComponents()[0] ?? {}
+    const cause = await localAccessCause(globalThis.origin, `https://${name === 'ip6' ? `[${value}]` : value}`)
+    if (cause?.isCertain === true) return `no server of the join link has responded, and ${cause.text}`
+  }
+  return undefined
+}
+
 /**
- * Returns true if this page depends on `/webrtc-direct` to reach these addresses, and the browser either has no WebRTC,
- * or needs version 2 and has had no response. A server without version 2 is as silent as one that is offline.
+ * Returns an error if this page depends on `/webrtc-direct` to reach these addresses, and the browser has no WebRTC. It
+ * also does if no server has responded, and the browser denies access to the local network or needs version 2. In both
+ * cases, a server is as silent as one that is offline.
  */
-export async function isBlockedByBrowser (addresses: readonly Multiaddr[]): Promise<boolean> {
-  if (!dependsOnWebRtcDirect(addresses, globalThis.location.protocol === 'https:')) return false
-  if (typeof RTCPeerConnection === 'undefined') return true
-  return navigator.onLine && !addresses.some(hasResponded) && await needsVersion2()
+export async function whyBlocked (addresses: readonly Multiaddr[]): Promise<WebRtcDirectUnsupportedError | undefined> {
+  if (!dependsOnWebRtcDirect(addresses, globalThis.location.protocol === 'https:')) return undefined
+  if (typeof RTCPeerConnection === 'undefined') return new WebRtcDirectUnsupportedError()
+  if (!navigator.onLine || addresses.some(hasResponded)) return undefined
+  const denial = await deniedAccess(addresses)
+  return denial !== undefined || await needsVersion2() ? new WebRtcDirectUnsupportedError(denial) : undefined
 }

@@ -204,3 +204,16 @@ test('a saved link with only loopback addresses still opens, and connected() nam
   await page.evaluate(async () => await lab.join({}))
   expect(await page.evaluate(async () => await lab.peer.connected().catch(String))).toMatch(/only loopback addresses/)
 })
+
+test('a tab whose WebRTC address stays silent names the denied permission', async ({ cluster, publicSite }) => {
+  const { address } = await webSocketOf(await cluster.peer('nas'))
+  const certhash = 'uEiAkH5a4DPGKUuOBjYw0CgwjvcJCJMD2K_1aluKR_tpevQ'
+  const direct = `/dns4/nas.local/udp/9/webrtc-direct/certhash/${certhash}/p2p/${address.split('/').at(-1)}`
+  const { page, set } = await (await publicSite('lab')).open()
+  await set({ 'local-network': 'denied' })
+  await page.evaluate(async (options) => await lab.join(options), {
+    join: joinLinkTo([direct], { secret: cluster.secret })
+  })
+  expect(await page.evaluate(async () => await lab.peer.connected().catch(String)))
+    .toMatch(/^WebRtcDirectUnsupportedError: .*Local Network Access.*"local-network".*site settings/)
+})
