@@ -1,6 +1,8 @@
 /** Tests the API on a dedicated libp2p host, using the client library and `ipfs-cluster-ctl`. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
+import { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
 import { connectLibp2pHttp, openLibp2pHttp } from '../../../node/http/libp2p-http.ts'
@@ -84,6 +86,30 @@ test('serves calls, listings with trailers and uploads over libp2p', async () =>
   await expect(collect(client.pins())).rejects.toMatchObject({ code: 500, message: 'the listing broke' })
   await expect(client.pinGet('QmX9skq5gAxy9CNxAtR66rw4paPNtTjkb5EmjkSqYPSZke')).rejects.toMatchObject({ code: 404 })
   expect(log[0]).toMatch(/^12D3Koo\w+ - - \[.*\] "GET \/version HTTP\/1.1" 200 /)
+})
+
+test('a reader that pauses gets all of a large response', async () => {
+  const [chunk, count] = [new Uint8Array(100_000), 600]
+  let sent = 0
+  const host = await openLibp2pHttp({
+    privateKey: await generateKeyPair('Ed25519'),
+    listen: [multiaddr('/ip4/127.0.0.1/tcp/0')],
+    listenKey: 'k',
+    onSocket: (socket) =>
+      void Readable.from(Array.from({ length: count }, () => chunk)).on('data', () => sent++).pipe(socket)
+  })
+  await host.start()
+  const client = await connectLibp2pHttp(host.addresses()[0] ?? '', undefined)
+  onTestFinished(async () => void await Promise.all([client.close(), host.stop()]))
+  let [received, nextPause] = [0, 20e6]
+  for await (const { length } of await client.open(new AbortController().signal) as AsyncIterable<Uint8Array>) {
+    // The window of the stream has grown to its maximum by then.
+    if ((received += length) < nextPause) continue
+    nextPause += 30e6
+    for (let before = -1; before < sent; await sleep(300)) before = sent
+    expect(sent * chunk.length - received).toBeLessThan(9e6)
+  }
+  expect(received).toBe(count * chunk.length)
 })
 
 test('omits the secret from an invitation requested over libp2p without credentials', async () => {
