@@ -4,6 +4,7 @@ import { raftRoutes } from '../src/api/routes/raft.ts'
 import type { Invitation, RestRoute } from '../src/api/routes/route.ts'
 import type { AbortOptions } from '../src/base/component.ts'
 import type { StopStack } from '../src/cluster/assembly/stop-stack.ts'
+import { usersOf } from '../src/config/open-apis.ts'
 import type { Rewards } from '../src/features/rewards/rewards.ts'
 import type { ApiHost } from './apis/http-api.ts'
 import { openIpfsProxy } from './apis/ipfs-proxy.ts'
@@ -43,7 +44,7 @@ async function openApis (
     allowedHosts: cluster.allowedApiHosts,
     usesKubo,
     onSent,
-    credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
+    credentials: (section) => usersOf(config(), section)
   }
   return {
     rest: restapi
@@ -51,7 +52,7 @@ async function openApis (
     pinsvc: pinsvcapi
       && await openPinsvcApi(peer, pinsvcapi, host, { requests, inventory: peer.replication?.inventory }),
     proxy: ipfsproxy
-      && openIpfsProxy(
+      && await openIpfsProxy(
         { cluster: peer, connector: proxied, isKubo: usesKubo, isFollower: peer.context.options.followerMode },
         ipfsproxy,
         host

@@ -1,7 +1,7 @@
 /** Creates the HTTP server for an API whose configuration section has the same keys as `api.restapi`. */
 import type { WriteStream } from 'node:fs'
 import { createWriteStream } from 'node:fs'
-import type { Credentials } from '../../src/api/auth/auth.ts'
+import type { Credentials, Login } from '../../src/api/auth/auth.ts'
 import { loginWith } from '../../src/api/auth/auth.ts'
 import { tokenGate } from '../../src/api/auth/token-gate.ts'
 import type { Problem } from '../../src/api/http/problem.ts'
@@ -10,6 +10,7 @@ import { tracedApi } from '../../src/api/traced.ts'
 import type { ComponentLogger } from '../../src/base/component.ts'
 import { stopAll } from '../../src/base/component.ts'
 import type { Tracer } from '../../src/base/observations/tracer.ts'
+import type { ApiSection } from '../../src/config/open-apis.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import type { Folder } from '../folder/folder.ts'
 import { decodeIdentity } from '../folder/identity.ts'
@@ -23,8 +24,8 @@ export interface ApiHost extends Pick<ServiceOptions, 'onSent'> {
   /** Base folder for relative paths in the configuration. */
   readonly folder: Folder
   readonly logger: ComponentLogger
-  /** Returns the current credentials of an API that requires authentication. */
-  readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
+  /** Returns the current users of an API, or null if it needs no login. */
+  readonly credentials: (section: ApiSection) => Credentials | null
   /**
    * Returns true if this peer's gateway is or was enabled. CORS then accepts only exact origins, and no wildcards, so
    * that a page served by the gateway cannot call the APIs.
@@ -43,6 +44,10 @@ export interface ApiHost extends Pick<ServiceOptions, 'onSent'> {
   /** Traces requests. Tracing is disabled if omitted. */
   readonly tracer?: Tracer | undefined
 }
+
+/** Returns the authenticator of an API, or undefined if it needs no login at its start. */
+export const loginOf = ({ credentials }: ApiHost, section: ApiSection): Login | undefined =>
+  credentials(section) === null ? undefined : loginWith(() => credentials(section) ?? {})
 
 /**
  * Opens the access log file of an API. Returns undefined if no file is configured, in which case requests go to the
@@ -91,13 +96,14 @@ export async function openHttpApi (
   create: (options: ServiceOptions) => Api,
   problem?: Problem
 ): Promise<HttpServer> {
-  const { folder, logger, tracer, credentials } = host
+  const { folder, logger, tracer } = host
   const tls = await certificateOf(section, config, folder)
   const accessLog = openAccessLog(config.httpLogFile, `api.${section}.http_log_file`, section, host)
-  const allowedHosts = config.basicAuthCredentials === null ? host.allowedHosts : undefined
+  const login = loginOf(host, section)
+  const allowedHosts = login === undefined ? host.allowedHosts : undefined
   const isPrivate = allowedHosts !== undefined
   const api = create({
-    login: config.basicAuthCredentials === null ? undefined : loginWith(() => credentials(section)),
+    login,
     tokens: tokenGate(tokensOf(folder, logger.forComponent(section))),
     log: logger.forComponent(section),
     onSent: host.onSent,

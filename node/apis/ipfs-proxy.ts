@@ -1,9 +1,10 @@
 /** Creates the IPFS proxy of a running peer from the `api.ipfsproxy` configuration. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { jsonType } from '../../src/api/http/response.ts'
+import { tokenGate } from '../../src/api/auth/token-gate.ts'
 import { embeddedIpfs } from '../../src/api/proxy/embedded.ts'
+import { forAdmins } from '../../src/api/proxy/login.ts'
 import { createProxy } from '../../src/api/proxy/proxy.ts'
-import { kuboError } from '../../src/api/proxy/responses.ts'
+import { kuboProblem } from '../../src/api/proxy/responses.ts'
 import { tracedApi } from '../../src/api/traced.ts'
 import { stopAll } from '../../src/base/component.ts'
 import { InvalidConfigError } from '../../src/base/errors.ts'
@@ -12,12 +13,14 @@ import type { IpfsProxyConfig } from '../../src/config/sections/ipfs-proxy.ts'
 import { kuboAuthHeader } from '../../src/content/ipfs/kubo/auth.ts'
 import { type PeerConnector, peerConnector } from '../../src/content/ipfs/peer-connector.ts'
 import type { IpfsConnector } from '../../src/model/blocks/connector.ts'
+import { acceptingLocalTokens } from '../folder/local-tokens.ts'
+import { tokensOf } from '../folder/tokens.ts'
 import type { Forwarder, Upstream } from '../http/forward.ts'
 import { createForwarder } from '../http/forward.ts'
 import type { HttpServer } from '../http/server.ts'
 import { createHttpServer } from '../http/server.ts'
 import type { ApiHost } from './http-api.ts'
-import { openAccessLog } from './http-api.ts'
+import { loginOf, openAccessLog } from './http-api.ts'
 
 export interface IpfsProxyComponents {
   readonly cluster: Cluster
@@ -70,17 +73,17 @@ const announced =
   }
 
 /** Creates the proxy server without starting it. */
-export function openIpfsProxy (
+export async function openIpfsProxy (
   { cluster, connector, isKubo, isFollower }: IpfsProxyComponents,
   config: IpfsProxyConfig,
   host: ApiHost
-): HttpServer {
-  const { logger, tracer } = host
+): Promise<HttpServer> {
+  const { folder, logger, tracer } = host
   const kubo: Forwarder | undefined = isKubo
     ? createForwarder(upstreamOf(config.nodeMultiaddress, config.nodeHttps))
     : undefined
   const accessLog = openAccessLog(config.logFile, 'api.ipfsproxy.log_file', 'ipfsproxy', host)
-  const api = createProxy(
+  const proxy = createProxy(
     cluster,
     {
       forward: kubo === undefined
@@ -95,6 +98,10 @@ export function openIpfsProxy (
       extractHeadersTtl: config.extractHeadersTtl
     }
   )
+  const [login, log] = [loginOf(host, 'ipfsproxy'), logger.forComponent('ipfsproxy')]
+  const api = login === undefined
+    ? proxy
+    : forAdmins(proxy, login, (await acceptingLocalTokens(folder, log))(tokenGate(tokensOf(folder, log))))
   const server = createHttpServer(
     { api: tracedApi(api, tracer, 'proxy:'), logger },
     {
@@ -107,7 +114,7 @@ export function openIpfsProxy (
       idleTimeout: config.idleTimeout,
       maxHeaderBytes: config.maxHeaderBytes,
       allowedHosts: host.allowedHosts,
-      problem: (status, message, headers = []) => kuboError(message, status).with([...jsonType, ...headers]),
+      problem: kuboProblem,
       accessLog: accessLog?.write
     }
   )

@@ -150,7 +150,7 @@ export const settingsHost = (
 
   tokens: async () => await readTokens(folder),
 
-  whyNoUploadTokens: (requiresLogin) => whyNoUploadTokens(config().api, requiresLogin),
+  whyNoUploadTokens: (requiresLogin) => whyNoUploadTokens(config(), requiresLogin),
 
   // Upload tokens are left out of the history. A web app creates one at every login, so they would displace all other
   // entries.

@@ -93,7 +93,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
   if (config.consensus.raft !== undefined && config.cluster.memberListKey !== '') {
     findings.error('cluster.member_list_key', 'a Raft cluster has no member list. Remove this key')
   }
-  warnAboutOpenApis(config.api, findings)
+  warnAboutOpenApis(config, findings)
   warnAboutSiteHosts(config, findings)
   warnAboutUnknownSections(document, findings)
   return withRewards(config, lookUp(document, 'rewards'), findings)

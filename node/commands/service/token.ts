@@ -44,7 +44,8 @@ export async function createToken (
   owner: string,
   { scope, expires, namePrefix, maxPins, maxBytes, requireEncryption }: CreateFlags
 ): Promise<void> {
-  const { config: { api } } = await loadConfig(context)
+  const { config } = await loadConfig(context)
+  const { api } = config
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
   const open = sections.filter((section) => api[section]?.basicAuthCredentials === null)
   // The scope admin always has an effect, because changing the settings requires it.
@@ -72,7 +73,7 @@ export async function createToken (
         ?? fail(`--max-bytes ${maxBytes}: ${sizeProblem(maxBytes) ?? 'expected a size such as 1GB'}`),
     requiresEncryption: requireEncryption
   }
-  const problem = grantProblem(grant) ?? (isUploadToken(grant) ? whyNoUploadTokens(api) : undefined)
+  const problem = grantProblem(grant) ?? (isUploadToken(grant) ? whyNoUploadTokens(config) : undefined)
   if (problem !== undefined) fail(problem)
   const { token, record } = await newToken(grant, now, expiresAt)
   await doing(creating, async () => await addToken(context.folder, record))

@@ -45,11 +45,15 @@ async function bodyArguments (
   return new TextDecoder().decode(concat(chunks)).split('\n').map((line) => line.trim()).filter((line) => line !== '')
 }
 
-/** Parses all arguments up front, so that an invalid one fails before anything changes. */
-export async function targets (context: Pick<ProxyContext, 'request' | 'query'>): Promise<readonly Target[]> {
+/** Returns all arguments, or an empty one if there is none. */
+export async function argumentsOf (context: Pick<ProxyContext, 'request' | 'query'>): Promise<readonly string[]> {
   const given = [...context.query.getAll('arg'), ...await bodyArguments(context)]
-  return (given.length === 0 ? [''] : given).map((text) => target(text))
+  return given.length === 0 ? [''] : given
 }
+
+/** Parses all arguments up front, so that an invalid one fails before anything changes. */
+export const targets = async (context: Pick<ProxyContext, 'request' | 'query'>): Promise<readonly Target[]> =>
+  (await argumentsOf(context)).map((text) => target(text))
 
 export const resolved = async ({ resolve, request }: ProxyContext, what: Target): Promise<CID> =>
   'cid' in what ? what.cid : await resolve(what.path, request)

@@ -33,7 +33,24 @@ const json: Codec = {
   }
 }
 
-const codecs: readonly Codec[] = [dagCbor, { ...dagJson, decode: decodeJson }, dagPb, raw, json]
+const goEscapes = new Map([['\\b', '\\u0008'], ['\\f', '\\u000c'], ['\u2028', '\\u2028'], ['\u2029', '\\u2029']])
+
+/** Writes dag-json as kubo does, which escapes more characters than the library, and writes 1e17 without a fraction. */
+function encodeJson (value: unknown): Uint8Array {
+  const text = dagJson.stringify(value)
+  const keys = text.match(/"(?:[^"\\]|\\.)*":?/g)?.filter((token) => token.endsWith(':')).join() ?? ''
+  // kubo sorts keys by their UTF-8 bytes, and the library by their UTF-16 code units.
+  if (/[\u{10000}-\u{10ffff}]/u.test(keys) && /[\ue000-\uffff]/u.test(keys)) {
+    throw notSupported('writing dag-json with keys both above U+FFFF and from U+E000 to U+FFFF', 'Use dag-cbor')
+  }
+  const respell = (token: string): string =>
+    token.startsWith('"')
+      ? token.replaceAll(/\\.|[\u2028\u2029]/g, (each) => goEscapes.get(each) ?? each)
+      : token.replace(/\.0$/, '')
+  return new TextEncoder().encode(text.replaceAll(jsonTokens, respell))
+}
+
+const codecs: readonly Codec[] = [dagCbor, { ...dagJson, decode: decodeJson, encode: encodeJson }, dagPb, raw, json]
 
 /** Returns a codec by its name or its numeric code. */
 export function codecFor (name: string | number): Codec {
@@ -53,8 +70,18 @@ function converting<T> (action: string, convert: () => T): T {
   }
 }
 
-export const decodeValue = (codec: Codec, bytes: Uint8Array): unknown =>
-  converting(`invalid ${codec.name}`, () => codec.decode(bytes))
+const marksIn = (bytes: Uint8Array): number =>
+  new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes).split('\ufeff').length
+
+/** Decodes a block. Throws if the library has dropped a U+FEFF from the start of a string, which kubo keeps. */
+export function decodeExactly (codec: Codec, bytes: Uint8Array): unknown {
+  const value = converting(`invalid ${codec.name}`, () => codec.decode(bytes))
+  const marks = codec.code === dagCbor.code ? marksIn(bytes) : 1
+  if (marks > 1 && marks > marksIn(encodeValue(codec, value))) {
+    throw notSupported('reading a string that begins with U+FEFF', 'Transfer the encoded block with `block get`')
+  }
+  return value
+}
 
 // The cast is safe, because each encoder validates its argument.
 export const encodeValue = (codec: Codec, value: unknown): Uint8Array =>
@@ -74,7 +101,7 @@ function isLossy (codec: Codec, bytes: Uint8Array, value: unknown): boolean {
 
 /** Encodes a block with another codec. Throws if the result could differ from kubo's. */
 export function transcode (bytes: Uint8Array, from: Codec, to: Codec): Uint8Array {
-  const value = decodeValue(from, bytes)
+  const value = decodeExactly(from, bytes)
   // In dag-json, kubo also writes 2.0 as 2.
   if (to.code !== dagJson.code && converting(`invalid ${from.name}`, () => isLossy(from, bytes, value))) {
     throw notSupported(

@@ -1,15 +1,17 @@
-/** Implements `cat`, `ls` and `resolve` for the embedded store. */
+/** Implements `cat` and `resolve` for the embedded store. */
 import { errorText } from '../../base/component.ts'
-import type { JsonObject } from '../../base/encoding/go/json.ts'
-import { encodeJson } from '../../base/encoding/go/json.ts'
+import { bytesOfName } from '../../base/encoding/file-names.ts'
 import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
+import { argumentsOf } from './arguments.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { isOffline, locate, pathOf } from './embedded-reader.ts'
-import { integerOption } from './flags.ts'
-import { KuboApiError, kuboJson } from './responses.ts'
+import { booleanOption, integerOption } from './flags.ts'
+import { KuboApiError, kuboJson, notSupported } from './responses.ts'
+
+type FileNode = Extract<ContentNode, { readonly kind: 'file' }>
 
 /** Returns the headers that kubo sets on non-JSON responses. */
 export const streamOf = (type: string): HeaderList => [
@@ -25,64 +27,54 @@ function bytesOption (query: URLSearchParams, name: string): bigint | undefined 
   return value
 }
 
-async function contentOf (context: EmbeddedContext): Promise<ContentNode> {
+/** Reads the file or link at a path. As in kubo, the content of a symbolic link is its target. */
+async function fileAt (context: EmbeddedContext): Promise<Pick<FileNode, 'size' | 'content'>> {
   const { cluster, signal } = context
-  if (!isOffline(context)) return await cluster.content(pathOf(context), { signal })
-  const { cid, read } = await locate(context)
-  return await readContent(cid.toString(), read, { signal })
+  const local = isOffline(context) ? await locate(context) : undefined
+  const node = await (local === undefined
+    ? cluster.content(pathOf(context), { signal })
+    : readContent(local.cid.toString(), local.read, { signal }))
+  if (node.kind === 'directory') throw new KuboApiError(500, 'this dag node is a directory')
+  if (node.kind === 'file') return node
+  const bytes = bytesOfName(node.target)
+  return {
+    size: BigInt(bytes.length),
+    async *content ({ offset, length } = { offset: 0n, length: BigInt(bytes.length) }) {
+      yield bytes.subarray(Number(offset), Number(offset + length))
+    }
+  }
 }
 
+/** Sends the files one after another. The offset and the length apply to all of them together. */
 const cat: EmbeddedCommand = async (context) => {
   const { query } = context
-  const [offset = 0n, length] = [bytesOption(query, 'offset'), bytesOption(query, 'length')]
-  const node = await contentOf(context)
-  if (node.kind === 'directory') throw new KuboApiError(500, 'this dag node is a directory')
-  if (node.kind === 'symlink') throw new KuboApiError(500, 'this dag node is a symbolic link')
-  const left = node.size > offset ? node.size - offset : 0n
-  const wanted = length === undefined || length > left ? left : length
+  let [offset, total] = [bytesOption(query, 'offset') ?? 0n, 0n]
+  const limit = bytesOption(query, 'length')
+  const parts: Array<() => AsyncIterable<Uint8Array>> = []
+  for (const arg of await argumentsOf(context)) {
+    const file = await fileAt({ ...context, arg })
+    const left = file.size > offset ? file.size - offset : 0n
+    const range = { offset, length: limit === undefined || limit - total > left ? left : limit - total }
+    if (range.length > 0n) parts.push(() => file.content(range))
+    offset -= file.size - left
+    total += range.length
+  }
+  const body = async function* (): AsyncGenerator<Uint8Array> {
+    for (const part of parts) yield* part()
+  }
   return new ApiResponse({
     status: 200,
-    headers: [...rawStream, ['X-Content-Length', String(wanted)]],
-    body: wanted === 0n ? '' : node.content({ offset, length: wanted })
+    headers: [...rawStream, ['X-Content-Length', String(total)]],
+    body: total === 0n ? '' : body()
   })
-}
-
-const types = { directory: 1, file: 2, symlink: 4, raw: 2 } as const
-
-const ls: EmbeddedCommand = async (context) => {
-  const { arg, query } = context
-  const node = await contentOf(context)
-  const links = async function* (): AsyncGenerator<JsonObject> {
-    if (node.kind !== 'directory') return
-    for await (const { name, cid, size, kind, target = '' } of node.entries()) {
-      // Like kubo, replace bytes that are not valid UTF-8 with U+FFFD.
-      yield {
-        Name: name.toWellFormed(),
-        Hash: cid.toString(),
-        Size: size,
-        Type: types[kind],
-        Target: target.toWellFormed()
-      }
-    }
-  }
-  const head = `"Hash":${encodeJson(arg)}`
-  const encoder = new TextEncoder()
-  const stream = query.get('stream') === 'true' || query.get('s') === 'true'
-  const body = async function* (): AsyncGenerator<Uint8Array> {
-    let before = stream ? '' : `{"Objects":[{${head},"Links":[`
-    for await (const link of links()) {
-      const text = encodeJson(link)
-      yield encoder.encode(stream ? `{"Objects":[{${head},"Links":[${text}]}]}\n` : `${before}${text}`)
-      before = ','
-    }
-    if (!stream) yield encoder.encode(`${before === ',' ? '' : before}]}]}\n`)
-  }
-  return new ApiResponse({ status: 200, body: body() })
 }
 
 const resolve: EmbeddedCommand = async (context) => {
   const { connector, signal } = context
   const path = pathOf(context)
+  if (path.startsWith('/ipns/') && booleanOption(context.query, 'recursive') === false) {
+    throw notSupported('resolving only one step of a name', 'Omit the option "recursive"')
+  }
   try {
     const cid = isOffline(context) ? (await locate(context)).cid : await connector.resolve(path, { signal })
     return kuboJson({ Path: `/${path.startsWith('/ipld/') ? 'ipld' : 'ipfs'}/${cid.toString()}` })
@@ -93,6 +85,5 @@ const resolve: EmbeddedCommand = async (context) => {
 
 export const contentCommands: ReadonlyArray<readonly [string, EmbeddedCommand]> = [
   ['cat', cat],
-  ['ls', ls],
   ['resolve', resolve]
 ]

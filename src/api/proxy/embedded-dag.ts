@@ -10,7 +10,7 @@ import { isSupportedCodec, repeatedLinksOf } from '../../model/blocks/block.ts'
 import { UnsupportedCodecError } from '../../model/blocks/errors.ts'
 import { ApiResponse } from '../http/response.ts'
 import { targets } from './arguments.ts'
-import { codecFor, decodeValue, encodeValue, transcode } from './dag-codecs.ts'
+import { codecFor, decodeExactly, encodeValue, transcode } from './dag-codecs.ts'
 import { blockBytes, checkBlockSize, cidMaker, storeBlock, uploadedParts } from './embedded-blocks.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { rawStream } from './embedded-content.ts'
@@ -64,7 +64,7 @@ async function pathEnd (context: EmbeddedContext): Promise<PathEnd> {
       end = at(await resolvePath(`/ipfs/${cid}/${key}`, read, context))
       continue
     }
-    const value = childOf(inside.length > 0 ? end.value : decodeValue(codecFor(cid.code), await read(cid)), key)
+    const value = childOf(inside.length > 0 ? end.value : decodeExactly(codecFor(cid.code), await read(cid)), key)
     if (value === undefined) throw new PathNotFoundError(path)
     const link = CID.asCID(value)
     end = link === null ? { cid, read, inside: [...inside, key], value } : at(link)
@@ -131,11 +131,11 @@ async function* edgesBelow (
 const refs: EmbeddedCommand = async (context) => {
   const { query } = context
   const given = query.get('format') || '<dst>'
-  const hasEdges = booleanOption(query, 'edges', 'e') === true
+  const hasEdges = booleanOption(query, 'edges') === true
   if (hasEdges && given !== '<dst>') throw new KuboApiError(500, 'using format argument with edges is not allowed')
   const format = hasEdges ? '<src> -> <dst>' : given
-  const limit = booleanOption(query, 'recursive', 'r') === true ? Number(integerOption(query, 'max-depth') ?? -1) : 1
-  const seen = booleanOption(query, 'unique', 'u') === true ? new Map<string, number>() : undefined
+  const limit = booleanOption(query, 'recursive') === true ? Number(integerOption(query, 'max-depth') ?? -1) : 1
+  const seen = booleanOption(query, 'unique') === true ? new Map<string, number>() : undefined
   const roots: Array<{ readonly cid: CID, readonly root: CID }> = []
   for (const target of await targets(context)) {
     const path = 'cid' in target ? `/ipfs/${target.cid}` : target.path

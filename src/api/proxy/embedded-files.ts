@@ -18,7 +18,7 @@ import { booleanOption } from './flags.ts'
 import { KuboApiError, kuboJson, notSupported } from './responses.ts'
 import { editRemedy } from './unsupported.ts'
 
-function fileNode ({ cid, bytes }: Block): UnixFsNode {
+export function fileNode ({ cid, bytes }: Block): UnixFsNode {
   const node = unixFsNode(cid, bytes)
   if (node.kind === 'raw' && cid.code !== raw.code) {
     throw new KuboApiError(500, `${cid} is not a file or a directory. Read it with \`dag get\``)
@@ -40,7 +40,7 @@ async function* gzipped (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
 
 const get: EmbeddedCommand = async (context) => {
   const { query, signal } = context
-  const [isArchive, isCompressed] = [booleanOption(query, 'archive', 'a'), booleanOption(query, 'compress', 'C')]
+  const [isArchive, isCompressed] = [booleanOption(query, 'archive'), booleanOption(query, 'compress')]
   const { cid, read } = await locate(context)
   const block = { cid, bytes: await read(cid) }
   fileNode(block)
@@ -60,12 +60,11 @@ const get: EmbeddedCommand = async (context) => {
   })
 }
 
-/** Formats the mode as Go's `FileMode`, which has the type, setuid, setgid and sticky in its high bits. */
-function goMode ({ kind, metadata }: UnixFsNode): string | undefined {
-  const mode = metadata?.mode ?? (kind === 'symlink' ? 0o777 : undefined)
+/** Returns the mode as Go's `FileMode`, which has the type, setuid, setgid and sticky in its high bits. */
+export function goMode ({ kind, metadata }: UnixFsNode, mode = metadata?.mode): number | undefined {
   if (mode === undefined) return undefined
   const type = kind === 'symlink' ? 2 ** 27 : kind === 'file' ? 0 : 2 ** 31
-  return (type + (mode & 0o777 | (mode & 0o6000) << 12 | (mode & 0o1000) << 11)).toString(8).padStart(4, '0')
+  return type + (mode & 0o777 | (mode & 0o6000) << 12 | (mode & 0o1000) << 11)
 }
 
 function statOf (block: Block): JsonObject {
@@ -82,7 +81,7 @@ function statOf (block: Block): JsonObject {
     Type: isDirectory ? 'directory' : 'file',
     Mtime: mtime?.secs || undefined,
     MtimeNsecs: mtime?.nsecs || undefined,
-    Mode: goMode(node)
+    Mode: (goMode(node) ?? (node.kind === 'symlink' ? goMode(node, 0o777) : undefined))?.toString(8).padStart(4, '0')
   }
 }
 

@@ -17,6 +17,8 @@ import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'
 import { contentCommands } from './embedded-content.ts'
 import { dagCommands } from './embedded-dag.ts'
 import { fileCommands } from './embedded-files.ts'
+import { ls } from './embedded-list.ts'
+import { optionsOf } from './flags.ts'
 import { forbidden, isForbidden } from './pages.ts'
 import { KuboApiError, kuboFailure, kuboJson, notSupported } from './responses.ts'
 import { refuseOptions, unsupportedCommand } from './unsupported.ts'
@@ -41,8 +43,10 @@ const id: EmbeddedCommand = async ({ cluster, connector, arg, signal }) => {
 
 export const commands: ReadonlyMap<string, EmbeddedCommand> = new Map<string, EmbeddedCommand>([
   ['id', id],
-  ['version', () => kuboJson({ Version: version, Commit: '', Repo: '', System: '', Golang: '' })],
+  // Python's ipfshttpclient expects only numbers before the first hyphen.
+  ['version', () => kuboJson({ Version: version.replace('+', '-'), Commit: '', Repo: '', System: '', Golang: '' })],
   ...contentCommands,
+  ['ls', ls],
   ...fileCommands,
   ...blockCommands,
   ...dagCommands,
@@ -92,7 +96,7 @@ export const embeddedIpfs =
       })
     }
     if (await isForbidden(request, async () => false)) return forbidden()
-    const query = new URLSearchParams(search)
+    const query = optionsOf(name, search)
     try {
       refuseOptions(name, query)
       const response = await command({

@@ -36,7 +36,7 @@ function listingOf (query: URLSearchParams): Listing {
     mode,
     isListed: (pin) => (mode === undefined || pin.mode === mode) && pin.name.includes(part),
     withNames: part !== '' || query.get('names') === 'true',
-    isStream: query.get('stream') === 'true' || query.get('s') === 'true'
+    isStream: query.get('stream') === 'true'
   }
 }
 

@@ -3,12 +3,12 @@ import type { Clock, ComponentLogger } from '../../base/component.ts'
 import { errorText, silentLogger, systemClock } from '../../base/component.ts'
 import { version } from '../../base/version.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { HeaderList } from '../http/response.ts'
+import type { ApiResponse, HeaderList } from '../http/response.ts'
 import type { Api } from '../service.ts'
 import { splitUrl } from '../service.ts'
 import { add } from './add.ts'
 import type { ProxyComponents, ProxyHandler } from './context.ts'
-import { isFalse } from './flags.ts'
+import { isFalse, optionsOf } from './flags.ts'
 import type { HeaderOptions } from './headers.ts'
 import { KuboHeaders } from './headers.ts'
 import { forbidden, isForbidden } from './pages.ts'
@@ -17,6 +17,7 @@ import { pinAdd, pinRemove, pinUpdate } from './pins.ts'
 import { blockPut, dagImport, dagPut } from './put.ts'
 import { repoGc, repoStat } from './repo.ts'
 import { kuboError, kuboFailure } from './responses.ts'
+import { refuseFormats } from './unsupported.ts'
 
 export interface ProxyOptions extends HeaderOptions {
   /** @default systemClock */
@@ -53,6 +54,7 @@ const isPlainPut = (handler: ProxyHandler, query: URLSearchParams): boolean =>
     : (handler === blockPut || handler === dagPut) && isFalse(query.get('pin') ?? 'false')
 
 interface Hijacked {
+  readonly name: string
   readonly handler: ProxyHandler
   /** The command's argument, if it is given in the URL path. */
   readonly arg: string | undefined
@@ -76,11 +78,11 @@ function hijacked (method: string, escaped: string): Hijacked | undefined {
   if (!methods.has(method) || !path.startsWith(base)) return undefined
   const name = path.slice(base.length).replace(/\/+$/, '')
   const handler = commands.get(name)
-  if (handler !== undefined) return { handler, arg: undefined }
+  if (handler !== undefined) return { name, handler, arg: undefined }
   const [, command = '', rest = ''] = /^(pin\/(?:add|rm|ls))\/(.+)$/.exec(name) ?? []
   const inPath = commands.get(command)
   if (inPath === undefined) return undefined
-  return { handler: inPath, arg: /^(?:ipfs|ipns|ipld)\//.test(rest) ? `/${rest}` : rest }
+  return { name: command, handler: inPath, arg: /^(?:ipfs|ipns|ipld)\//.test(rest) ? `/${rest}` : rest }
 }
 
 /** Headers set on every response to an intercepted command. They override headers copied from kubo. */
@@ -102,7 +104,7 @@ export function createProxy (
     fetch: async (request) => {
       const { path, search } = splitUrl(request.url)
       const command = hijacked(request.method, path)
-      const query = new URLSearchParams(search)
+      const query = optionsOf(command?.name ?? '', search)
       if (command === undefined || isPlainPut(command.handler, query)) {
         return await components.forward(request).catch((error: unknown) => {
           if (!request.signal.aborted) log.error(`${request.method} ${path}:`, errorText(error))
@@ -115,9 +117,11 @@ export function createProxy (
         && await isForbidden(request, async (origin) => await headers.allows(origin, path))
       ) return forbidden()
       const kuboHeaders = await headers.of(request, path)
-      const response = await Promise.resolve(
-        command.handler({ ...components, cluster, clock, log, closing: closing.signal, request, query })
-      ).catch(kuboFailure)
+      const respond = async (): Promise<ApiResponse> => {
+        refuseFormats(query)
+        return await command.handler({ ...components, cluster, clock, log, closing: closing.signal, request, query })
+      }
+      const response = await respond().catch(kuboFailure)
       return response.with([...kuboHeaders.filter(([name]) => !ownNames.has(name.toLowerCase())), ...ownHeaders])
     }
   }

@@ -2,13 +2,17 @@
 import { errorText } from '../../base/component.ts'
 import type { Json } from '../../base/encoding/go/json.ts'
 import { encodeJson } from '../../base/encoding/go/json.ts'
+import type { Problem } from '../http/problem.ts'
 import type { HeaderList } from '../http/response.ts'
-import { ApiResponse } from '../http/response.ts'
+import { ApiResponse, jsonType } from '../http/response.ts'
 import { UploadResponse } from '../http/upload-response.ts'
 
 export const kuboJson = (value: Json, status = 200): ApiResponse => new ApiResponse({ status, body: encodeJson(value) })
 export const kuboError = (message: string, status = 500): ApiResponse =>
   kuboJson({ Message: message, Code: 0, Type: 'error' }, status)
+
+export const kuboProblem: Problem = (status, message, headers = []) =>
+  kuboError(message, status).with([...jsonType, ...headers])
 
 /** An error with a specific HTTP status. */
 export class KuboApiError extends Error {

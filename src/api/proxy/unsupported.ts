@@ -1,7 +1,6 @@
 /** Refuses the kubo commands and options that the embedded store lacks, and names what to use instead. */
 import { isFalse } from './flags.ts'
-import type { KuboApiError } from './responses.ts'
-import { notSupported } from './responses.ts'
+import { KuboApiError, notSupported } from './responses.ts'
 
 export const editRemedy = 'To edit a folder, use `pinswarm name put`, `pinswarm name mv` and `pinswarm name rm`'
 
@@ -41,18 +40,21 @@ const isSet = (value: string): boolean => value !== ''
 /** The commands that respond with JSON. The others respond with bytes, in kubo too, whatever the encoding. */
 const withJson = /^(?!(?:cat|get|block\/get|dag\/get|dag\/export)$)/
 
+const ofFormat: readonly Refusal[] = [
+  [withJson, 'encoding', (value) => isSet(value) && value !== 'json'],
+  [withJson, 'cid-base', isSet],
+  [withJson, 'upgrade-cidv0-in-output', isTrue]
+]
+
 /**
  * The options that kubo acts on and the embedded store does not. Options that the `ipfs` command applies itself, such
  * as `output`, are not listed. Like kubo, the store ignores unknown options, which `kubo-rpc-client` sends.
  */
 const refusals: readonly Refusal[] = [
-  [withJson, 'encoding', (value) => isSet(value) && value !== 'json'],
-  [withJson, 'cid-base', isSet],
-  [withJson, 'upgrade-cidv0-in-output', isTrue],
+  ...ofFormat,
   [/^id$/, 'peerid-base', (value) => isSet(value) && value !== 'b58mh'],
-  [/^ls$/, 'long', isTrue, 'Use `pinswarm ls`'],
   [/^get$/, 'compression-level', isSet],
-  [/^get$/, 'l', isSet],
+  [/^dag\/(?:import|export)$/, 'local-only', isTrue],
   [/^files\/stat$/, 'with-local', isTrue, 'To see which machines have a file, use `pinswarm status`'],
   [/^dag\/import$/, 'fast-provide-root', isTrue, 'To make content public, use `pinswarm share`'],
   [/^dag\/import$/, 'fast-provide-wait', isTrue, 'To make content public, use `pinswarm share`']
@@ -62,5 +64,13 @@ const refusals: readonly Refusal[] = [
 export function refuseOptions (command: string, query: URLSearchParams): void {
   for (const [commands, option, isUsed, remedy = 'Omit it'] of refusals) {
     if (commands.test(command) && query.getAll(option).some(isUsed)) throw notSupported(`option "${option}"`, remedy)
+  }
+}
+
+/** Throws if a command that the cluster intercepts is asked for another format of its response. */
+export function refuseFormats (query: URLSearchParams): void {
+  for (const [, option, isUsed] of ofFormat) {
+    if (!query.getAll(option).some(isUsed)) continue
+    throw new KuboApiError(501, `option "${option}" is not supported by the calls that act on the cluster. Omit it`)
   }
 }

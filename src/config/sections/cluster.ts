@@ -282,6 +282,18 @@ export const clusterSchema = schema({
         ? 'must list host names, without a scheme, a port or a wildcard'
         : undefined
   }),
+  /**
+   * The APIs that stay open although the REST API has a password: `ipfsproxy` and `pinsvcapi`. With the embedded store,
+   * they otherwise [require that password](../security.md#protect-the-apis). With kubo, they cause a warning.
+   * @default none
+   */
+  openApis: optionalList({
+    extension: true,
+    check: (names) =>
+      names?.every((name) => name === 'ipfsproxy' || name === 'pinsvcapi') === false
+        ? 'can list only "ipfsproxy" and "pinsvcapi"'
+        : undefined
+  }),
   /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
   /**

@@ -13,7 +13,7 @@ const defaultNode = multiaddr('/ip4/127.0.0.1/tcp/5001')
  * cluster.
  */
 export const ipfsProxySchema = schema({
-  /** The TCP addresses or Unix sockets on which the proxy listens. The proxy has no authentication. */
+  /** The TCP addresses or Unix sockets on which the proxy listens. It has no users of its own. */
   listenMultiaddress: field(stringsOfMultiaddrs, [multiaddr('/ip4/127.0.0.1/tcp/9095')], { zeroIsDefault: true }),
   /** The address of the kubo RPC API to which other requests are forwarded. Ignored with the embedded store. */
   nodeMultiaddress: field({

@@ -4,6 +4,7 @@ import { onAbort } from '../../../../src/base/async/signals.ts'
 import type { AbortOptions } from '../../../../src/base/component.ts'
 import { version } from '../../../../src/base/version.ts'
 import type { Config } from '../../../../src/config/config.ts'
+import { usersOf } from '../../../../src/config/open-apis.ts'
 import { multiaddrText } from '../../../../src/config/schema/value-types.ts'
 import { reportStorage } from '../../../autostart/storage-report.ts'
 import { isSupervised, startedPrefix } from '../../../autostart/supervised.ts'
@@ -178,7 +179,7 @@ async function serve (
   for (const address of peer.addresses()) log.info(`        ${address.toString()}`)
   const apis = [['restapi', peer.restAddresses()], ['pinsvcapi', peer.pinsvcAddresses()]] as const
   for (const [section, addresses] of apis) {
-    const authenticated = peer.config.api[section]?.basicAuthCredentials === null ? '' : ' - authenticated'
+    const authenticated = usersOf(peer.config, section) === null ? '' : ' - authenticated'
     for (const address of addresses) {
       logger.forComponent(section).info(`${section.toUpperCase()} (HTTP${authenticated}): ${address}`)
     }

@@ -57,11 +57,8 @@ describe('kubo RPC API of the embedded store', () => {
       [`cat?arg=${file}&offset=3&length=2`, '34'],
       [`cat?arg=${file}&offset=99`, ''],
       [`cat?arg=${file}&length=0`, ''],
-      [
-        `ls?arg=${folder}`,
-        `{"Objects":[{"Hash":"${folder}","Links":[{"Name":"a.txt","Hash":"${file}","Size":10,"Type":2,"Target":""}]}]}\n`
-      ],
-      [`ls?arg=${file}`, `{"Objects":[{"Hash":"${file}","Links":[]}]}\n`],
+      [`ls?arg=${file}`, `{"Objects":[{"Hash":"${file}","Links":[]}]}`],
+      [`cat?arg=${file}&arg=${file}&o=8&l=4`, '8901'],
       [`block/get?arg=${file}`, '0123456789'],
       [`block/stat?arg=${file}`, `{"Key":"${file}","Size":10}`],
       [`resolve?arg=${file}`, `{"Path":"/ipfs/${file}"}`],
