@@ -18,6 +18,7 @@ import { syncFolder } from '../system/fsync-directory.ts'
 import type { Folder } from './folder.ts'
 import type { FolderLock } from './lock.ts'
 import { FolderLockedError, lockFile } from './lock.ts'
+import { fingerprintOf, noteRevocation } from './revocations.ts'
 
 /**
  * Upload tokens are spread over up to 256 files in this folder, by the first two digits of their IDs. A web app creates
@@ -26,6 +27,11 @@ import { FolderLockedError, lockFile } from './lock.ts'
 const uploadFolder = 'upload-tokens'
 /** The maximum number of tokens in each of those files. */
 const maxUploadTokens = 400
+/**
+ * The revocation of an upload token is not replicated if it expires within this many ms. A web app may revoke one at
+ * every logout, and a replicated record stays for good.
+ */
+const shortLifetime = 86_400_000
 /** The file of the scoped tokens, and the file in which 0.4.0 stored all upload tokens. Nothing is added to the second. */
 const mainFiles = ['tokens.json', 'upload-tokens.json'] as const
 
@@ -127,6 +133,8 @@ export async function removeToken (folder: Folder, id: string): Promise<TokenRec
   for (const file of filesOf(id).toReversed()) {
     const record = (await readTokenFile(folder, file)).find((token) => token.id === id)
     if (record === undefined) continue
+    const isShortLived = isUploadToken(record) && (record.expiresAt ?? Infinity) < Date.now() + shortLifetime
+    if (!isShortLived) await noteRevocation(folder, fingerprintOf(id, record.hash))
     await changeTokens(folder, (tokens) => tokens.filter((token) => token.id !== id), file)
     return record
   }
@@ -147,6 +155,8 @@ export async function redeemLoginCode (folder: Folder, code: string, now: number
     token = issued.token
     return tokens.with(at, issued.record)
   }, fileOf(issued.used.id))
+  // The customer must get the token even if this fails, because the code no longer works.
+  await noteRevocation(folder, fingerprintOf(issued.used.id, issued.used.hash)).catch(() => {})
   return token
 }
 

@@ -9,6 +9,7 @@ import { errorText } from '../../src/base/component.ts'
 import type { JoinRole } from '../../src/network/join/join-link.ts'
 import type { Introduction, Refusal, Welcome } from '../../src/network/join/welcome.ts'
 import type { InvitationListener } from '../../src/network/transport/libp2p-options.ts'
+import { fingerprintOf } from '../folder/revocations.ts'
 import { writeDurable } from '../system/durable-write.ts'
 import { readIfExists } from '../system/files.ts'
 import type { StoredInvitation } from './invitations-file.ts'
@@ -44,6 +45,8 @@ export interface IssuerComponents {
   readonly cluster: InvitingCluster
   readonly clock: Clock
   readonly log: Logger
+  /** Called with the fingerprint of an invitation that is cancelled or used up. */
+  readonly onEnd?: ((fingerprint: string) => Promise<void>) | undefined
 }
 
 /** Maximum number of simultaneous connections with one invitation key. */
@@ -153,9 +156,19 @@ export class Issuer implements InvitationListener, Startable {
   /** Returns false if there is no such invitation. */
   async cancel (id: string): Promise<boolean> {
     return await this.#lock.run(async () => {
-      if (!this.list().some((each) => each.id === id)) return false
-      await this.#save(this.list().filter((each) => each.id !== id))
+      const invitation = this.list().find((each) => each.id === id)
+      if (invitation === undefined) return false
+      await this.#components.onEnd?.(fingerprintOf(id, invitation.key))
+      await this.#save(this.list().filter((each) => each !== invitation))
       return true
+    })
+  }
+
+  /** Removes an invitation that had ended before `invitations.json` was restored. A used one stays, for retries. */
+  async endRevoked (fingerprint: string): Promise<void> {
+    await this.#lock.run(async () => {
+      const open = this.#stored.find((each) => !isUsedUp(each) && fingerprintOf(each.id, each.key) === fingerprint)
+      if (open !== undefined) await this.#save(this.#stored.filter((each) => each !== open))
     })
   }
 
@@ -203,6 +216,7 @@ export class Issuer implements InvitationListener, Startable {
       if (!isRetry) {
         await this.#save(this.#stored.map((each) => each === invitation ? { ...each, joined: [...joined, id] } : each))
         log.info('peer %s used invitation %s', id, invitation.id)
+        if (joined.length + 1 >= uses) await this.#components.onEnd?.(fingerprintOf(invitation.id, key))
       }
       await cluster.list(peer, introduction, role)
     }

@@ -11,6 +11,7 @@ import type { ListSigner } from '../../src/features/access/list-signer.ts'
 import { closedToSecret, invitedAddresses, joinAddresses } from '../apis/invitation.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { Identity } from '../folder/identity.ts'
+import { noteRevocation } from '../folder/revocations.ts'
 import { invitingCluster } from './inviting-cluster.ts'
 import { Issuer } from './issuer.ts'
 import { invitationRoutes } from './routes.ts'
@@ -44,6 +45,7 @@ export function openInvitations (
     privateKey,
     cluster: invitingCluster(config, peerId, signer, manager),
     clock: systemClock,
+    onEnd: async (fingerprint) => await noteRevocation(folder, fingerprint),
     log: logger.forComponent('cluster')
   })
   list.onChange(() => issuer.endIfOutdated())

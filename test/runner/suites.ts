@@ -109,7 +109,7 @@ const withServers = [
   'network/{ipns-keys,privacy}',
   'interop/{kubo/import,kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,kubo/rpc-client,kubo/takedown,website}',
   'node/{raft,scans/scans,upload-tokens}',
-  'node/features/{access/member-list,customers/accounts,jobs/months,rewards/rewards,sharing/private-links,sharing/takedown}',
+  'node/features/{access/credentials,access/member-list,customers/accounts,jobs/months,rewards/rewards,sharing/private-links,sharing/takedown}',
   'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',
   'node/{commands/service,transport}/invitations',
   'node/transport/{direct-listener,ice-events}',

@@ -18,6 +18,7 @@ import type { Feature } from '../feature.ts'
 import { listHistory } from './list-history.ts'
 import { mayCreateList } from './new-list.ts'
 import { openListSigner } from './open-signer.ts'
+import { replicatedRevocations } from './revocations.ts'
 import { serverMembership } from './server-membership.ts'
 
 export interface Access extends Feature {
@@ -75,7 +76,13 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
       joinPage,
       localRoutes,
       secretInvitation: async () => await invitations.withSecret(settings),
-      services: [joinPage, ...membership.services, sightings.watching(peer), listHistory(list, record)],
+      services: [
+        joinPage,
+        ...membership.services,
+        sightings.watching(peer),
+        listHistory(list, record),
+        replicatedRevocations(peer.context, options.folder, issuer)
+      ],
       routes: [...joinPageRoutes(joinPage, file, config), ...localRoutes, ...membership.routes],
       problems: membership.problems
     }

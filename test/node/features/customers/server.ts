@@ -13,17 +13,18 @@ const anyPort = '/ip4/127.0.0.1/tcp/0'
 export const withLogin = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'root:password' }
 export const grant = { owner: 'ana', scopes: ['publish', 'share'], maxBytes: 1_000_000 } as const
 
+export const serverEnvironment = {
+  CLUSTER_MDNSINTERVAL: '0s',
+  CLUSTER_LISTENMULTIADDRESS: anyPort,
+  CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+  CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
+  CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort
+}
+
 export async function startServer (more: Record<string, string> = withLogin) {
   const folder = join(await temporaryFolder(), 'peer')
-  const environment = {
-    CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_LISTENMULTIADDRESS: anyPort,
-    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
-    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
-    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
-    CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort,
-    ...more
-  }
+  const environment = { ...serverEnvironment, ...more }
   const peer = await createNodePeer({ folder, environment })
   onTestFinished(async () => await peer.stop())
   await peer.start()
