@@ -50,7 +50,7 @@ import type { ClientOptions } from './client/requests/request-sender.ts'
 import { decoded, decodedLines, requestOf } from './client/requests/route-call.ts'
 import { sharedEventsOf } from './client/shared-events.ts'
 import { linkClient, type PrivateLinkClient } from './client/sharing/links.ts'
-import { share, type ShareTarget, unshare } from './client/sharing/public-sharing.ts'
+import { share, type ShareOptions, type ShareTarget, unshare } from './client/sharing/public-sharing.ts'
 import { type TokenClient, tokenClient } from './client/tokens.ts'
 import { untilSafe } from './client/verdict.ts'
 import type { KindOf, WaitOptions } from './client/wait.ts'
@@ -241,7 +241,7 @@ export class ClusterClient {
    * Makes a pin or a published name public, and returns its link. Rejects if no gateway or public IPFS node could serve
    * it. A browser tab forwards the change to a server. Go peers respond with 404.
    */
-  async share (target: ShareTarget, options?: AbortOptions): Promise<{ readonly url: string }> {
+  async share (target: ShareTarget, options?: ShareOptions): Promise<{ readonly url: string }> {
     return { url: await share(this.json, target, options) }
   }
   /** Ends the public link of a pin or a name. Returns false if it had none. Its private links keep working. */

@@ -34,6 +34,11 @@ const target = { cid: cid.about('a pin'), path: optional(text).about('a file or 
 const unconfirmed = listOf(text).about('the names of the servers that have not confirmed the change')
 const unchecked = integer.about('the number of shared pins that could not be searched for the content')
 
+const hidden = struct({
+  paths: listOf(text).about('up to 10 dotfiles and dot folders that a link opens'),
+  isComplete: boolean.about('false if the search for them ended early')
+})
+
 export const maxTargets = 1000
 
 export type LinkInfo = Infer<typeof linksApi.links.lines>
@@ -49,7 +54,8 @@ export const linksApi = define({
     body: struct({
       ...target,
       label: optional(text).about('a note that tells links apart. Visitors do not see it'),
-      expiresIn: optional(integer).about('the lifetime in seconds')
+      expiresIn: optional(integer).about('the lifetime in seconds'),
+      allowHidden: optional(boolean).about('create the link even if it opens, or may open, dotfiles')
     }),
     response: struct({
       ...linkFields,
@@ -57,17 +63,17 @@ export const linksApi = define({
       url: optional(text).about('the whole link. Omitted if the server has no gateway'),
       unconfirmed,
       unchecked,
-      hidden: optional(struct({
-        paths: listOf(text).about('up to 10 dotfiles and dot folders that the link also opens'),
-        isComplete: boolean.about('false if the search for them ended early')
-      })),
+      hidden: optional(hidden),
       kubo: boolean.about('a member of the cluster uses kubo, which serves any CID that it stores')
     }),
     noStore: true
   }).about({
     summary: 'Create a private link',
     returns: 'the link',
-    failures: { 404: 'the CID is not pinned', 409: 'the content is public, or this peer is not trusted' }
+    failures: {
+      404: 'the CID is not pinned',
+      409: 'the content is public or may have dotfiles, or this peer is not trusted'
+    }
   }),
   linkRevoke: route('DELETE', '/sharing/links/:id', ['share'], { response: struct({ unconfirmed }) }).about({
     summary: 'Revoke a private link',
@@ -77,7 +83,8 @@ export const linksApi = define({
   sharedParents: route('POST', '/sharing/parents', ['read'], {
     body: struct({
       targets: checked(listOf(struct(target)), ({ length }) => length <= maxTargets, `at most ${maxTargets} targets`),
-      links: optional(boolean).about('also search the private links. Needs `link_search` in `GET /sharing`')
+      links: optional(boolean).about('also search the private links. Needs `link_search` in `GET /sharing`'),
+      hidden: optional(boolean).about('search the targets for dotfiles instead')
     }),
     maxBody: 1_000_000,
     response: struct({
@@ -91,7 +98,8 @@ export const linksApi = define({
           'the link opens the `same` content, a `parent` folder, an entry `inside` the target, or some of its files'
         )
       }))).about('the valid private links that open content of a target, under any path or name'),
-      uncheckedLinks: optional(listOf(text)).about('the IDs of the links that could not be compared with all targets')
+      uncheckedLinks: optional(listOf(text)).about('the IDs of the links that could not be compared with all targets'),
+      hidden: optional(listOf(hidden)).about('for each target that is pinned and exists')
     })
   }).about({
     summary: 'Find the shared pins that make content public, and the private links that open it',

@@ -5,6 +5,7 @@ import { CodedError } from '../../base/error-codes.ts'
 import { PinNotFoundError } from '../../base/errors.ts'
 import type { Freshness } from '../../cluster/freshness/freshness.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
+import { refuseHidden } from '../../content/sites/hidden-files.ts'
 import { sharingRefusal } from '../../content/versions/recipients.ts'
 import { versionOf } from '../../content/versions/record.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
@@ -108,7 +109,7 @@ export function serverLinks (
       }
     },
 
-    create: async ({ cid, path = '', label = '', expiresIn }, caller) => {
+    create: async ({ cid, path = '', label = '', expiresIn, allowHidden }, caller) => {
       const { signal, grant } = caller
       if (label.length > maxLabel) throw invalid(`the label must have at most ${maxLabel} characters`)
       if (path.length > maxPath) throw invalid(`the path must have at most ${maxPath} characters`)
@@ -142,6 +143,7 @@ export function serverLinks (
         throw new ApiError(409, message, { errorCode: 'conflict' })
       }
       const hidden = await exposure.hiddenPaths(pin, content, { signal })
+      if (allowHidden !== true) refuseHidden(hidden)
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
       const create = async () =>
         await links.create(
@@ -169,7 +171,7 @@ export function serverLinks (
       return unconfirmed && { unconfirmed: serverNames(unconfirmed, caller.grant) }
     },
 
-    parents: async ({ targets, links: withLinks }, caller) => {
+    parents: async ({ targets, links: withLinks, hidden }, caller) => {
       const [{ signal, grant }, prefix] = [caller, visiblePrefix(caller.grant)]
       await catchUp('withdraw', caller)
       const found: Array<{ readonly target: number, readonly content: CID, readonly pin: Pin | undefined }> = []
@@ -182,12 +184,17 @@ export function serverLinks (
         if (content === undefined) missing.push(target)
         else found.push({ target, content, pin })
       }
+      const pinned = found.flatMap(({ pin, ...rest }) => pin === undefined ? [] : { ...rest, pin })
+      if (hidden === true) {
+        const results = []
+        for (const { pin, content } of pinned) results.push(await exposure.hiddenPaths(pin, content, { signal }))
+        return { parents: [], missing, unchecked: 0, hidden: results }
+      }
       const { pins, unchecked } = await exposure.sharedParents(found.map(({ content }) => content), { signal })
       const parents = found.flatMap(({ target }, at) => {
         const pin = pins[at]
         return pin?.name.startsWith(prefix) !== true ? [] : { target, cid: pin.cid.toString(), name: pin.name }
       })
-      const pinned = found.flatMap(({ pin, ...rest }) => pin === undefined ? [] : { ...rest, pin })
       return { parents, missing, unchecked, ...withLinks === true && await searchLinks(pinned, caller) }
     }
   }

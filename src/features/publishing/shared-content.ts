@@ -15,6 +15,7 @@ import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import { headersFile, withoutPassword } from '../../content/sites/headers.ts'
+import { isHiddenName } from '../../content/sites/hidden-files.ts'
 import { maxRedirectsSize, parseRedirects } from '../../content/sites/redirects.ts'
 import { UnshareableError } from '../../content/sites/unshareable.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
@@ -109,7 +110,7 @@ export class SharedContentCheck {
 
   /** Throws if a path has a hidden name that is not allowed. */
   path (path: string): void {
-    const hidden = segmentsOf(path).find((name) => name.startsWith('.') && !this.allowed.includes(name))
+    const hidden = segmentsOf(path).find((name) => isHiddenName(name) && !this.allowed.includes(name))
     if (hidden === undefined) return
     // The shell of the client is unknown here.
     const argument = portableWord(hidden) === undefined ? 'NAME' : `"${hidden}"`

@@ -10,6 +10,7 @@ import { walkDag } from '../../content/ipfs/dag/dag-walk.ts'
 import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
 import { resolvePath } from '../../content/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
+import { type HiddenPaths, isHiddenName } from '../../content/sites/hidden-files.ts'
 import { isVersion } from '../../content/versions/record.ts'
 import { blockKey, mayHaveLinks } from '../../model/blocks/block.ts'
 import type { Pin } from '../../model/pin/pin.ts'
@@ -43,14 +44,8 @@ export interface Comparison<Target, Other> {
   readonly unchecked: readonly Other[]
 }
 
-export interface HiddenPaths {
-  readonly paths: readonly string[]
-  readonly isComplete: boolean
-}
-
-/** The time limits for each search of many folders, and for searching for dotfiles, in ms. */
+/** The time limit for each search of many folders, in ms. */
 const searchTimeout = 20_000
-const hiddenTimeout = 5000
 const maxHidden = 10
 
 const invalid = (message: string): Error => new CodedError(message, { errorCode: 'invalid_request' })
@@ -88,15 +83,13 @@ export class Exposure {
     }
   }
 
-  /**
-   * Returns the first dotfiles and dot folders below `content`, other than `.well-known`. `isComplete` is false if the
-   * search took too long, or a folder could not be read.
-   */
+  /** Returns the first hidden files and folders below `content`. The search ends early at an unreadable folder. */
   async hiddenPaths (pin: Pin, content: CID, options: AbortOptions): Promise<HiddenPaths> {
     const paths: string[] = []
-    const isHidden = (path: string): boolean => /(?:^|\/)\.(?!well-known$)[^/]*$/.test(path)
+    const isHidden = (path: string): boolean => isHiddenName(path.slice(path.lastIndexOf('/') + 1))
+    if (pin.maxDepth >= 0 && pin.type !== 'meta-pin') return { paths, isComplete: true }
     try {
-      await withTimeout(this.#components.clock, hiddenTimeout, options, async ({ signal }) => {
+      await withTimeout(this.#components.clock, searchTimeout, options, async ({ signal }) => {
         const walk = { signal, enters: (path: string) => !isHidden(path) }
         for await (
           const { path } of pathsBelow({ path: '', cid: content }, clusterReader(this.#components, pin), walk)

@@ -158,6 +158,21 @@ test('a link opens only the selected file', async ({ page, cluster }) => {
   const link = new URL(await page.getByRole('dialog').getByRole('link', { name: gateway }).innerText())
   const open = async (path: string) => await fetch(`http://127.0.0.1:${port}${link.pathname}${path}`)
   expect([await (await open('')).text(), (await open('/a.txt')).status]).toEqual(['b', 404])
+
+  await test.step('a link to dotfiles needs a confirmation', async () => {
+    await apiOf(node.base).names.publish('app', { kind: 'folder', entries: uploadOf({ '.env': 'secret' }) })
+    await page.keyboard.press('Escape')
+    await show(page, '#/names/app')
+    await click(page, 'Share')
+    const question = page.getByRole('dialog', { name: 'Share hidden files too?' })
+    for (const [button, count] of [['Cancel', 0], ['Share them too', 1]] as const) {
+      await click(page, 'Create private link')
+      await expect(question).toContainText('which often hold secrets: .env.')
+      await expectFits(page)
+      await click(question, button)
+      await expect(page.getByRole('link', { name: gateway })).toHaveCount(count)
+    }
+  })
 })
 
 test('a repeated upload keeps the name and the copies of the stored file', async ({ page, cluster }) => {

@@ -14,6 +14,7 @@ import { usesUploadToken } from '../../../client/upload-token.ts'
 import type { Totals } from '../../../folders/disk/files.ts'
 import type { CtlContext } from '../command.ts'
 import { staleAddressNotes } from '../commands/share/ipns.ts'
+import { offerToEndLinks } from '../commands/share/removed-paths.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../lookup/address.ts'
 import { repairCopies } from '../repair-copies.ts'
@@ -88,6 +89,8 @@ export async function reportVersion (
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
   printNotes(context, [...address?.notes ?? [], ...staleAddressNotes(info, name)])
+  const removed = all?.flatMap(({ change, path }) => change === 'removed' ? path : []) ?? []
+  if (before !== undefined) await offerToEndLinks(context, before.current, removed)
   await checkCopies(context, { version, changed, uploadError })
 }
 

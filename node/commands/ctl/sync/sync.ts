@@ -9,6 +9,7 @@ import { rememberedName, syncFolder } from '../../../folders/library/sync.ts'
 import type { FolderProblem } from '../../../folders/library/types.ts'
 import type { Synced } from '../../../folders/sync/sync-folder.ts'
 import { command, type CommandContext, optional, repeated, toggle } from '../command.ts'
+import { offerToEndLinks } from '../commands/share/removed-paths.ts'
 import { createsJob, timingFlags } from '../jobs/timing.ts'
 import { exclusionsOfJob } from '../lookup/name-job.ts'
 import { decisionOptions, explainDecisions, undecided } from '../publish/decisions.ts'
@@ -76,6 +77,8 @@ async function runOnce (context: CommandContext<typeof syncFlags>, path: string,
   if (flags.dryRun && decisions.length > 0) throw undecided(context, source, result)
   if (flags.dryRun) note(context, 'This was a dry run, so nothing was changed.')
   else explainRetention(context, name, folder?.state, true)
+  const removed = flags.dryRun ? [] : result.outgoing.flatMap(({ change, path }) => change === 'removed' ? path : [])
+  if (folder?.state !== undefined) await offerToEndLinks(context, folder.state.current, removed)
   requireComplete(context, problems)
   if (uploadError !== undefined && !flags.wait) throw uploadError
   if (version !== undefined && !flags.dryRun && (changed || flags.wait)) {

@@ -18,6 +18,12 @@ export interface PrivateLinkRequest {
   readonly label?: string | undefined
   /** The lifetime, such as `12h` or `7d`. A number is in seconds. @default unlimited */
   readonly expiresIn?: string | number | undefined
+  /**
+   * Whether to create the link even if it opens dotfiles, or the search for them has not finished. Otherwise, that
+   * rejects with the code `hidden_file`. Servers up to 0.7.0 refuse this option, and search without refusing.
+   * @default false
+   */
+  readonly allowHidden?: boolean | undefined
 }
 
 /** A private link without its secret. Times are in Unix ms. */

@@ -1,12 +1,16 @@
 /** Makes a pin or a name public, and private again. */
+import * as dagPb from '@ipld/dag-pb'
+import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import { asObject, asText } from '../../../base/encoding/go/json.ts'
+import { refuseHidden } from '../../../content/sites/hidden-files.ts'
 import { nameNotFound } from '../../../content/versions/names.ts'
 import { usersPrefix } from '../../../content/versions/syntax.ts'
 import type { Shareable } from '../../../features/sharing/titles.ts'
 import { publishedName, shareableOf } from '../../../features/sharing/titles.ts'
 import type { Identifier } from '../../../model/pin/pin.ts'
 import { shareKey } from '../../../model/pin/sharing.ts'
+import { linksApi } from '../../definitions/links.ts'
 import { sharingApi } from '../../definitions/sharing.ts'
 import { ApiError, hasStatus } from '../../errors.ts'
 import { clientOf } from '../client-of.ts'
@@ -21,6 +25,15 @@ export type ShareTarget = Identifier | { readonly cid: Identifier } | { readonly
 /** Thrown when the sharing of one pin cannot be changed. Other pins of the same command may still succeed. */
 export class SharingRefusedError extends Error {
   override name = 'SharingRefusedError'
+}
+
+export interface ShareOptions extends AbortOptions {
+  /**
+   * Whether to share a pin even if it has dotfiles, or the search for them has not finished. Otherwise, that rejects
+   * with the code `hidden_file`. A published name allows dotfiles only by its setting `hidden`.
+   * @default false
+   */
+  readonly allowHidden?: boolean | undefined
 }
 
 interface UnshareOptions extends AbortOptions {
@@ -53,14 +66,30 @@ export async function markPublic (client: JsonClient, cid: string, options: Abor
   await mark(client, cid, cid, options)
 }
 
+/** Throws if a pin has hidden files, or may have some. A server up to 0.7.0 cannot search for them. */
+async function requireNoHidden (client: JsonClient, cid: string, options: AbortOptions): Promise<void> {
+  if (CID.parse(cid).code !== dagPb.code) return
+  const body = { targets: [{ cid }], hidden: true }
+  const { hidden } = await clientOf(linksApi, client, options).sharedParents({ body }).catch((error: unknown) => {
+    if (hasStatus(error, 400, 404)) return { hidden: undefined }
+    throw error
+  })
+  for (const found of hidden ?? [{ paths: [], isComplete: false }]) refuseHidden(found)
+}
+
 /**
  * Shares a pin or a name, and returns the CID that became public. An existing version cannot be marked as shared, so
  * the content of a name is published again as a new, shared version.
  */
-export async function makePublic (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<string> {
+export async function makePublic (
+  client: JsonClient,
+  pin: Shareable,
+  { allowHidden, ...options }: ShareOptions = {}
+): Promise<string> {
   const [name, names] = [publishedName(pin), nameCalls(client)]
   const state = name === undefined ? undefined : await names.get(name, options)
   if (state === undefined) {
+    if (allowHidden !== true) await requireNoHidden(client, pin.cid, options)
     await markPublic(client, pin.cid, options)
     return pin.cid
   }
@@ -107,10 +136,11 @@ async function pinOf (client: JsonClient, target: ShareTarget, options: AbortOpt
 }
 
 /** Makes a pin or a name public, and returns its link. Changes nothing if the public would have no way to get it. */
-export async function share (client: JsonClient, target: ShareTarget, options: AbortOptions = {}): Promise<string> {
-  const info = await clientOf(sharingApi, client, options).sharing()
+export async function share (client: JsonClient, target: ShareTarget, options: ShareOptions = {}): Promise<string> {
+  const abort = { signal: options.signal }
+  const info = await clientOf(sharingApi, client, abort).sharing()
   if (!canShare(info)) throw new ApiError(409, noGateway, { errorCode: 'conflict' })
-  const pin = await pinOf(client, target, options)
+  const pin = await pinOf(client, target, abort)
   return shareLink(info, { name: pin.name, cid: await makePublic(client, pin, options) })
 }
 

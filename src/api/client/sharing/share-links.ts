@@ -144,9 +144,7 @@ function hiddenNotes ({ paths, isComplete }: NonNullable<NewLink['hidden']>): re
       : ['Not all of this content could be searched for hidden files such as .env, which the link also opens.']
   }
   return [
-    `The link also opens hidden files, which often hold secrets: ${
-      paths.join(', ')
-    }. If they must stay private, revoke it.`
+    `The link also opens hidden files: ${paths.join(', ')}.`
   ]
 }
 

@@ -37,6 +37,7 @@ import { file } from '../../../src/content/adder/fake-cluster.ts'
 import { runCtlAt } from '../../commands/ctl/peer.ts'
 import { failure } from '../../commands/ctl/publish/publisher.ts'
 import { runInProcess } from '../../commands/run-in-process.ts'
+import { onTerminal } from '../../commands/terminal.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 
 const anyPort = '/ip4/127.0.0.1/tcp/0'
@@ -239,11 +240,51 @@ it('creates no link to an encrypted version', async () => {
   expect(await textOf(`${apiOf(peer)}/sharing/links`)).not.toContain(cid)
 })
 
-it('warns that a link to a folder also opens its dotfiles', async () => {
+it('refuses a link that would open dotfiles, unless they are allowed', async () => {
   const peer = await start(withGateway)
-  await publish(peer, 'app', ['.env', '.well-known/a', 'src/.git/.keep', 'src/main.js', 'public/index.html'])
-  expect((await pinswarm(peer, 'share', '--private', 'app')).stderr).toContain('secrets: .env, src/.git. If')
-  expect((await pinswarm(peer, 'share', '--private', 'app/public')).stderr).not.toContain('hidden')
+  const harmless = ['public/index.html', 'public/.well-known/a', 'public/.DS_Store', 'public/._index.html']
+  await publish(peer, 'app', ['.env', 'src/.git/.keep', 'src/main.js', ...harmless])
+  const refusal = failure('secrets: .env, src/.git. Share a part of it, or add --allow-hidden')
+  expect(await pinswarm(peer, 'share', '--private', 'app')).toMatchObject(refusal)
+  expect(await textOf(`${apiOf(peer)}/sharing/links`)).toBe('')
+  const { stdout } = await pinswarm(peer, 'share', '--private', '--allow-hidden', 'app')
+  expect(await textOf(`${stdout.trim()}/.env`)).toBe('.env')
+  expect(await pinswarm(peer, 'share', 'app/public')).toMatchObject({ code: 0 })
+
+  const entries = [{ kind: 'directory', path: 'fixed' } as const, file('fixed/.env', 'secret')]
+  const cid = String((await collect(peer.add(entries, { pin: { name: 'fixed' } }))).at(-1)?.cid)
+  expect(await pinswarm(peer, 'share', 'fixed')).toMatchObject(failure('secrets: .env. Share a part'))
+  expect(await statusOf(`${await gatewayOf(peer)}/ipfs/${cid}/.env`)).toBe(404)
+  expect(await textOf(`${await share(peer, '--allow-hidden', cid)}/.env`)).toBe('secret')
+})
+
+it('lists the links that still open a removed path, and offers to revoke them', async () => {
+  const peer = await start(withGateway)
+  await publish(peer, 'trip', ['a', 'b', 'c', 'd', 'e', 'f'])
+  const links: string[] = []
+  for (const path of ['/a', '/b', '/c', '']) {
+    links.push((await pinswarm(peer, 'share', '--private', `trip${path}`)).stdout.trim())
+  }
+  const { code, stderr } = await pinswarm(peer, 'name', 'rm', 'trip', '--path', 'a')
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/2 private links may.*\n.* trip\/a in .*\n.* trip in /)])
+  expect(stderr).toMatch(/To revoke them, run: pinswarm unshare --link \w+ --link \w+\n/)
+  onTerminal('y')
+  expect(await pinswarm(peer, 'name', 'rm', 'trip', '--path', 'b')).toMatchObject({ code: 0 })
+  expect(await Promise.all(links.map(statusOf))).toEqual([200, 404, 200, 404])
+})
+
+it('asks on a terminal before garbage collection deletes removed files', async () => {
+  const peer = await start({})
+  const [cid] = await addPhotos(peer)
+  await pinswarm(peer, 'pin', 'rm', '--no-status', 'photos')
+  onTerminal('n', 'y')
+  const declined = await pinswarm(peer, 'ipfs', 'gc')
+  expect(declined).toMatchObject({
+    ...failure('1 removed item, which can then no longer be restored: photos'),
+    stdout: ''
+  })
+  expect(await textOf(`${apiOf(peer)}/ipfs/${cid}/z.txt`)).toBe('secret')
+  expect(await pinswarm(peer, 'ipfs', 'gc')).toMatchObject({ code: 0 })
 })
 
 it('starts and stops the gateway while it runs, and closes the API to its pages for good', async () => {

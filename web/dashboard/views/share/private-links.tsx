@@ -10,6 +10,7 @@ import { fileKey, innerPath, publishedName, type Shareable, titleOf } from '../.
 import { nameTitle } from '../../format.ts'
 import { Select } from '../../ui/field.tsx'
 import { Button, Field, formatTime } from '../../ui/index.ts'
+import { unlessHidden } from './hidden-files.ts'
 import { LinkCard } from './link-card.tsx'
 import type { ShareSectionProps } from './state.ts'
 
@@ -46,7 +47,9 @@ export function PrivateLinks (
   const create = (event: Event): void => {
     event.preventDefault()
     act('Could not create the link', async () => {
-      const link = await calls.linkCreate({ body: { ...item, label, expiresIn: Number(hours) * 3600 || undefined } })
+      const body = { ...item, label, expiresIn: Number(hours) * 3600 || undefined }
+      const link = await unlessHidden(async (allowHidden) => await calls.linkCreate({ body: { ...body, allowHidden } }))
+      if (link === undefined) return []
       setCreated(link)
       setLabel('')
       return privateLinkNotes(info, link)

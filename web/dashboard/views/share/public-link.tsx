@@ -5,6 +5,7 @@ import { announceSummary, canShare, shareLink } from '../../../../src/api/client
 import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { nameTitle } from '../../format.ts'
 import { Button, toast } from '../../ui/index.ts'
+import { unlessHidden } from './hidden-files.ts'
 import { LinkCard } from './link-card.tsx'
 import { aboutServer, parentWarnings, searchFor, type ShareSectionProps } from './state.ts'
 
@@ -17,7 +18,9 @@ export function PublicLink (
 
   const share = (): void =>
     act('Could not share', async () => {
-      await makePublic(client, pin)
+      // A public name also shows its later versions, so it allows hidden files only one by one.
+      if (publishedName(pin) !== undefined) await makePublic(client, pin)
+      else await unlessHidden(async (allowHidden) => await makePublic(client, pin, { allowHidden }))
       return []
     })
   const unshare = (): void =>

@@ -38,7 +38,7 @@ import { failOn } from '../../lists/lists.ts'
 import { siteAddress } from '../../lookup/address.ts'
 import { namesNote } from '../../lookup/resolve.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
-import { hiddenFileAdvice } from './hidden-files.ts'
+import { hiddenFileAdvice, withHiddenRemedy } from './hidden-files.ts'
 import { shareWithIpns, stateText } from './ipns.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 
@@ -116,18 +116,24 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
 }
 
 /** Makes a pin public, and returns the CID of its content. */
-async function markShared (context: CtlContext, pin: Shareable): Promise<string> {
+async function markShared (context: CtlContext, pin: Shareable, allowHidden = false): Promise<string> {
   const [{ client, signal }, name] = [context, publishedName(pin)]
-  return await makePublic(client, pin, { signal }).catch(async (cause: unknown) => {
-    const advice = name === undefined ? undefined : await hiddenFileAdvice(context, cause, name, `${pin.cid}/content`)
+  return await makePublic(client, pin, { signal, allowHidden }).catch(async (cause: unknown) => {
+    if (name === undefined) return withHiddenRemedy(cause)
+    const advice = await hiddenFileAdvice(context, cause, name, `${pin.cid}/content`)
     throw advice === undefined ? cause : new SharingRefusedError(advice, { cause })
   })
 }
 
 /** Makes a pin public, and prints its link. Returns the notes that the caller should print. */
-async function sharePublicly (context: CtlContext, info: SharingInfo, pin: Shareable): Promise<readonly string[]> {
+async function sharePublicly (
+  context: CtlContext,
+  info: SharingInfo,
+  pin: Shareable,
+  allowHidden: boolean
+): Promise<readonly string[]> {
   const [shared, site] = [
-    { cid: await markShared(context, pin), name: pin.name },
+    { cid: await markShared(context, pin, allowHidden), name: pin.name },
     siteAddress(publishedName(pin), info)
   ]
   await context.out.value({ ...shared, url: site?.url ?? shareLink(info, shared) }, ({ url }) => `${url}\n`)
@@ -141,7 +147,7 @@ async function sharePrivately (
   body: Infer<typeof linksApi.linkCreate.body>
 ): Promise<readonly string[]> {
   const { client, out, program, signal } = context
-  const link = await clientOf(linksApi, client, { signal }).linkCreate({ body })
+  const link = await clientOf(linksApi, client, { signal }).linkCreate({ body }).catch(withHiddenRemedy)
   const url = info.url + link.urlPath
   if (isForPerson(context) && !isLoopbackUrl(url) && url.length <= maxQrText) {
     await out.text(encodeQR(url, 'ascii', { ecc: 'low', border: 2 }))
@@ -170,6 +176,8 @@ to, through the gateway of any machine. Without arguments, lists the public link
 With --private, creates a secret link instead, which can expire and be revoked. A path inside a folder always gets a
 private link, which opens nothing else in that folder. A private link to a published name opens one fixed version.
 
+A folder with dotfiles is refused, because they often hold secrets. .well-known, .DS_Store and ._* do not count.
+
 Links need a gateway. If there is none, the command offers to turn it on, which needs admin rights. On the public IPFS
 network, other nodes find a public file by its CID if a machine that holds it has ipfs_connector.helia.announce enabled.
 
@@ -195,6 +203,7 @@ stores, independently of this command.`,
     private: toggle('create a private link, instead of making the file public'),
     expireIn: ifGiven(duration('end the link after this duration, such as 2h or 7d. Implies --private')),
     label: optional('text', 'a note for yourself, such as who the link is for. Implies --private'),
+    allowHidden: toggle('share a folder although it has, or may have, dotfiles such as .env'),
     links: toggle('list the private links'),
     gateway: optional('on|off', 'turn the gateway of this machine on or off, without asking'),
     ipns: toggle('give a published name an IPNS address, unless it has one'),
@@ -256,10 +265,15 @@ stores, independently of this command.`,
     const notes: string[] = []
     let failed = 0
     for (const target of targets) {
-      const request = { ...target, label, expiresIn: expireIn && Math.round(expireIn / 1000) }
+      const request = {
+        ...target,
+        label,
+        expiresIn: expireIn && Math.round(expireIn / 1000),
+        allowHidden: flags.allowHidden || undefined
+      }
       const isDone = await attempt(context, titleOf(target), async () => {
         if (isPrivate(target)) printNotes(context, await sharePrivately(context, info, request))
-        else notes.push(...await sharePublicly(context, info, target))
+        else notes.push(...await sharePublicly(context, info, target, flags.allowHidden))
       })
       if (!isDone) failed++
     }

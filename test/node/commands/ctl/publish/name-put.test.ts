@@ -1,8 +1,9 @@
 /** Tests how `name put` treats files that are in the way, several sources, and names that do not exist. */
 import { join } from 'node:path'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { copyFinder, copyNames } from '../../../../../src/content/versions/merge/copy-name.ts'
 import { added, edit, type Files, folder as folderOf } from '../../../../src/content/versions/versions.ts'
+import { onTerminal } from '../../terminal.ts'
 import { failure, publisher } from './publisher.ts'
 
 async function setUp () {
@@ -23,16 +24,6 @@ async function twoCards () {
   const { id } = await tools.publish({ 'DCIM/IMG_1.JPG': 'first', 'DCIM/IMG_2.JPG': 'same' })
   await tools.write({ 'card/DCIM/IMG_1.JPG': 'second', 'card/DCIM/IMG_2.JPG': 'same', 'card/DCIM/IMG_3.JPG': 'new' })
   return { ...tools, id, card: tools.local('card/DCIM') }
-}
-
-/** Pretends that the rest of the test runs on a terminal, on which the user types these lines. */
-function onTerminal (...answers: string[]): void {
-  for (const stream of [process.stdin, process.stderr]) {
-    const { isTTY } = stream
-    onTestFinished(() => void Object.assign(stream, { isTTY }))
-    stream.isTTY = true
-  }
-  for (const answer of answers) process.stdin.push(`${answer}\n`)
 }
 
 const copyIn = (stderr: string): string => /stored as (.*)/.exec(stderr)?.[1] ?? 'none'
