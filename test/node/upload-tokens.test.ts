@@ -99,7 +99,11 @@ it('refuses an upload token that is invalid, or that an open API would defeat', 
   const create = 'token create ana --scope publish --max-bytes'
   // The command only reads these settings, so nothing listens on the address.
   for (const key of ['CLUSTER_IPFSPROXY_LISTENMULTIADDRESS', 'CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS']) {
-    const { stderr } = await service(`${create} 1GB`, { ...withLogin, [key]: '/ip4/0.0.0.0/tcp/9999' })
+    const { stderr } = await service(`${create} 1GB`, {
+      ...withLogin,
+      CLUSTER_OPENAPIS: 'ipfsproxy,pinsvcapi',
+      [key]: '/ip4/0.0.0.0/tcp/9999'
+    })
     expect(stderr).toContain('would not limit its user')
   }
   expect((await service(`${create} much`, withLogin)).stderr).toContain('expected a size')

@@ -10,7 +10,7 @@ import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
 import { formatGoTime } from '../../../src/base/encoding/go/time.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { readSize, sizeProblem } from '../../../src/base/input/size.ts'
-import { whyNoUploadTokens } from '../../../src/config/open-apis.ts'
+import { usersOf, whyNoUploadTokens } from '../../../src/config/open-apis.ts'
 import { addToken, readTokens, removeToken } from '../../folder/tokens.ts'
 import { wrap } from '../cli/wrap.ts'
 import type { ServiceContext } from './context.ts'
@@ -47,7 +47,7 @@ export async function createToken (
   const { config } = await loadConfig(context)
   const { api } = config
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
-  const open = sections.filter((section) => api[section]?.basicAuthCredentials === null)
+  const open = sections.filter((section) => usersOf(config, section) === null)
   // The scope admin always has an effect, because changing the settings requires it.
   if (open.length === sections.length && !scope.split(',').includes('admin')) {
     fail(

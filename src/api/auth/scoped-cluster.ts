@@ -7,7 +7,7 @@ import type { Added } from '../../content/adder/adder.ts'
 import { withMark } from '../../content/versions/encryption-mark.ts'
 import { recordKey, versionPrefix, withoutVersionPrefix } from '../../content/versions/syntax.ts'
 import type { EditOptions, PinEdit } from '../../model/pin/editing.ts'
-import { laterExpiry } from '../../model/pin/kept-options.ts'
+import { higherFactor, laterExpiry } from '../../model/pin/kept-options.ts'
 import type { PinSummary } from '../../model/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
@@ -92,6 +92,16 @@ export function checkNamePrefix (grant: Grant | undefined, pinName: string): voi
   }
 }
 
+/** Returns true if an edit changes the name or the metadata of a pin, apart from its share mark, or may lower its copies. */
+const weakens = (edit: PinEdit, pin: Pin): boolean =>
+  (edit.name ?? pin.name) !== pin.name
+  || Object.entries(edit.metadata ?? {}).some(([key, value]) =>
+    key !== shareKey && value !== (pin.metadata[key] ?? null)
+  )
+  || (['replicationFactorMin', 'replicationFactorMax'] as const).some((key) =>
+    edit[key] !== undefined && edit[key] !== higherFactor(edit[key], pin[key])
+  )
+
 /** Wraps the cluster so that the methods that change the pinset enforce the token's permissions (`grant`). */
 export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
@@ -135,7 +145,14 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
   const isProtected = ({ metadata }: Pin): boolean => metadata[ownerKey] !== owner && !hasScope(grant, 'unpin')
-  const guards = { checkReplaced, isProtected }
+  const guards = {
+    isProtected,
+    checkReplaced: (pin: Pin, before: Pin): void => {
+      checkReplaced(pin, before)
+      // A shared direct pin makes more of the stored blocks public if it becomes recursive.
+      if (isShared(pin) && before.maxDepth === 0 && pin.maxDepth < 0) requireSharing(grant, 'stored')
+    }
+  }
   const mayRead = hasScope(grant, 'read')
   /**
    * Removes the name, metadata and origins that `result` inherited from the pin `source`, if that pin belongs to
@@ -233,7 +250,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
         pin: owned(options.pin),
         beforePins,
         restrict,
-        ...guards,
+        checkReplaced,
+        isProtected,
         onExisting
       })
     } finally {
@@ -265,7 +283,15 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
           throw forbidden('setting the expiry of existing files needs the scope unpin')
         }
       }
-      return pinSet(pins, edit, checking(options))
+      const check = (pin: Pin): void => {
+        if (isProtected(pin) && weakens(edit, pin)) {
+          throw forbidden(
+            "changing the name or metadata of another owner's file, or lowering its copies, needs the scope unpin"
+          )
+        }
+        options.check?.(pin)
+      }
+      return pinSet(pins, edit, checking({ ...options, check }))
     }),
     pinRestore: pinRestore && ((pins, options = {}) => {
       if (maxPins !== undefined) {

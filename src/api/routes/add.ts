@@ -173,9 +173,15 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
   const options: AddOptions = flag(query, 'report-existing') === true
     ? {
       ...parsed,
-      onExisting: ({ keptExpiry, endedExpiry, wasLost, ...existing }) =>
+      onExisting: ({ keptOwner, keptExpiry, endedExpiry, wasLost, ...existing }) =>
         void reports.push({
-          existing: { ...existing, kept_expiry: keptExpiry, ended_expiry: endedExpiry, was_lost: wasLost }
+          existing: {
+            ...existing,
+            kept_owner: keptOwner,
+            kept_expiry: keptExpiry,
+            ended_expiry: endedExpiry,
+            was_lost: wasLost
+          }
         })
     }
     : parsed

@@ -9,7 +9,7 @@ import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { type AbortOptions, monotonicTime } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Delivery, KeepOptions } from '../../content/adder/adder.ts'
-import { keptOptions, laterExpiry } from '../../model/pin/kept-options.ts'
+import { higherFactor, keptOptions, laterExpiry } from '../../model/pin/kept-options.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import { isShared, shareKey } from '../../model/pin/sharing.ts'
@@ -34,9 +34,6 @@ const evidenceAge = 1000
 const concurrentParts = 16
 
 const among = (peers: readonly PeerId[]) => (peer: PeerId): boolean => peers.some((each) => each.equals(peer))
-
-/** The factor -1 means every peer. */
-const higherFactor = (one: number, other: number): number => Math.min(one, other) < 0 ? -1 : Math.max(one, other)
 
 /** Returns the distinct peers, in the order of their first occurrence. */
 export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly PeerId[] => [
@@ -73,8 +70,7 @@ export function mergedPin (requested: Pin, existing: Pin, { keepName, keepCopies
  */
 export function strengthenedPin (requested: Pin, existing: Pin): Pin {
   const pin = mergedPin(requested, existing, { keepName: true, keepCopies: true })
-  // A shared direct pin would make more blocks public if it became recursive.
-  const { mode, maxDepth } = existing.type === 'pin' && (existing.maxDepth < 0 || isShared(existing)) ? existing : pin
+  const { mode, maxDepth } = existing.type === 'pin' && existing.maxDepth < 0 ? existing : pin
   return {
     ...pin,
     ...pin.type === 'pin' && { mode, maxDepth, expireAt: requested.expireAt },

@@ -43,6 +43,8 @@ export interface ExistingPin {
   readonly name: string
   readonly shared: boolean
   readonly sharded: boolean
+  /** True if the pin belongs to another owner, so that it has kept its name and its metadata. */
+  readonly keptOwner?: boolean | undefined
   /** True if the given expiry was not applied, because it would have shortened the life of the pin. */
   readonly keptExpiry?: boolean | undefined
   /** True if the pin had an expiry, and is now permanent because the add has none. */

@@ -7,6 +7,9 @@ type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFacto
 export const laterExpiry = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.max(one, other)
 
+/** The factor -1 means every peer. */
+export const higherFactor = (one: number, other: number): number => Math.min(one, other) < 0 ? -1 : Math.max(one, other)
+
 /**
  * Explains why a requested expiry was not applied (`ExistingPin.keptExpiry`). Completes the sentence "the file is …".
  */

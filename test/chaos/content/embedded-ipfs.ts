@@ -172,7 +172,13 @@ export class EmbeddedIpfs implements SimIpfs {
       peer,
       list: membership?.list ?? new Map(),
       links: serverLinks({ links: this.#links, exposure, log, freshness, clock, gatewayUrl: () => this.gatewayUrl }),
-      info: async () => ({ url: this.gatewayUrl, serves_all: false, public_network: false, kubo: false })
+      info: async () => ({
+        url: this.gatewayUrl,
+        serves_all: false,
+        public_network: false,
+        kubo: false,
+        link_search: true
+      })
     }
     return {
       peer,

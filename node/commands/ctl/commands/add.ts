@@ -155,8 +155,15 @@ async function forPeer (
   return await withExistingOptions(context, entries, request)
 }
 
-function alreadyStored ({ cid, name, keptExpiry, endedExpiry, wasLost }: ExistingPin, newName: string): string {
-  const renamed = newName === '' || newName === name ? '' : `, now named ${newName}`
+function alreadyStored (
+  { cid, name, keptOwner, keptExpiry, endedExpiry, wasLost }: ExistingPin,
+  newName: string
+): string {
+  const renamed = keptOwner === true
+    ? '. It has another owner, so it keeps its name and loses no copies'
+    : newName === '' || newName === name
+    ? ''
+    : `, now named ${newName}`
   return [
     wasLost === true
       ? `${name || cid} had no reachable copy, and is stored again${renamed}`

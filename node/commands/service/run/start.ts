@@ -83,7 +83,9 @@ function readyBlock (
     ['Addresses', peer.addresses().map(String)],
     [
       'REST API',
-      peer.restAddresses().length === 0 ? ['off'] : peer.restAddresses().map((address) => urlOf(address, isTls))
+      peer.restAddresses().length === 0
+        ? ['off']
+        : peer.restAddresses().map((address) => address.includes('/p2p/') ? address : urlOf(address, isTls))
     ],
     ['Dashboard', [dashboardRow(peer.restAddresses(), isTls, token)]],
     ['Settings', [`${pinswarm} settings link`]],

@@ -32,13 +32,22 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
   })
 
 export function existingFromJson (value: Json): ExistingPin {
-  const { cid, name, shared, sharded, kept_expiry: keptExpiry, ended_expiry: endedExpiry, was_lost: wasLost } =
-    asObject(value, 'existing')
+  const {
+    cid,
+    name,
+    shared,
+    sharded,
+    kept_owner: keptOwner,
+    kept_expiry: keptExpiry,
+    ended_expiry: endedExpiry,
+    was_lost: wasLost
+  } = asObject(value, 'existing')
   return {
     cid: asText(cid, 'cid'),
     name: asText(name, 'name'),
     shared: shared === true,
     sharded: sharded === true,
+    ...keptOwner === true && { keptOwner },
     ...keptExpiry === true && { keptExpiry },
     ...endedExpiry === true && { endedExpiry },
     ...wasLost === true && { wasLost }

@@ -3,8 +3,10 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import { asObject, asText } from '../../../base/encoding/go/json.ts'
-import { refuseHidden } from '../../../content/sites/hidden-files.ts'
-import { nameNotFound } from '../../../content/versions/names.ts'
+import { errorCodeOf } from '../../../base/error-codes.ts'
+import { splitPath } from '../../../content/ipfs/dag/path-below.ts'
+import { type HiddenPaths, refuseHidden } from '../../../content/sites/hidden-files.ts'
+import { nameNotFound, type NameVersion } from '../../../content/versions/names.ts'
 import { usersPrefix } from '../../../content/versions/syntax.ts'
 import type { Shareable } from '../../../features/sharing/titles.ts'
 import { publishedName, shareableOf } from '../../../features/sharing/titles.ts'
@@ -29,8 +31,8 @@ export class SharingRefusedError extends Error {
 
 export interface ShareOptions extends AbortOptions {
   /**
-   * Whether to share a pin even if it has dotfiles, or the search for them has not finished. Otherwise, that rejects
-   * with the code `hidden_file`. A published name allows dotfiles only by its setting `hidden`.
+   * Whether to share a folder even if it has dotfiles, or the search for them has not finished. Otherwise, that rejects
+   * with the code `hidden_file`. A published name then allows those that were found, also in later versions.
    * @default false
    */
   readonly allowHidden?: boolean | undefined
@@ -66,42 +68,70 @@ export async function markPublic (client: JsonClient, cid: string, options: Abor
   await mark(client, cid, cid, options)
 }
 
-/** Throws if a pin has hidden files, or may have some. A server up to 0.7.0 cannot search for them. */
-async function requireNoHidden (client: JsonClient, cid: string, options: AbortOptions): Promise<void> {
-  if (CID.parse(cid).code !== dagPb.code) return
-  const body = { targets: [{ cid }], hidden: true }
+/** Searches a pin for hidden files. A server up to 0.7.0 cannot. */
+async function hiddenIn (
+  client: JsonClient,
+  target: Omit<Shareable, 'name'>,
+  options: AbortOptions
+): Promise<HiddenPaths> {
+  const body = { targets: [target], hidden: true }
   const { hidden } = await clientOf(linksApi, client, options).sharedParents({ body }).catch((error: unknown) => {
     if (hasStatus(error, 400, 404)) return { hidden: undefined }
     throw error
   })
-  for (const found of hidden ?? [{ paths: [], isComplete: false }]) refuseHidden(found)
+  return hidden?.[0] ?? { paths: [], isComplete: hidden !== undefined }
+}
+
+/** Shares a pin that is not a version of a name. */
+async function sharePin (client: JsonClient, cid: string, { allowHidden, ...options }: ShareOptions): Promise<void> {
+  if (allowHidden !== true && CID.parse(cid).code === dagPb.code) {
+    const { metadata } = await client.allocation(cid, options).catch(absent) ?? {}
+    if (asObject(metadata ?? {}, 'metadata')[shareKey] !== cid) refuseHidden(await hiddenIn(client, { cid }, options))
+  }
+  await markPublic(client, cid, options)
+}
+
+/** Publishes the content of a version again as shared. With `allowHidden`, the name then allows its hidden files. */
+async function shareVersion (
+  client: JsonClient,
+  { name, cid, content, hidden: allowed }: NameVersion,
+  { allowHidden, ...options }: ShareOptions
+): Promise<void> {
+  const publish = async (hidden?: readonly string[]): Promise<unknown> =>
+    await nameCalls(client).publish(
+      name,
+      { kind: 'path', path: `/ipfs/${content}` },
+      { ...options, share: true, replaces: [cid], hidden }
+    )
+  await publish().catch(async (error: unknown) => {
+    const found = errorCodeOf(error) === 'hidden_file'
+      ? await hiddenIn(client, { cid, path: 'content' }, options)
+      : undefined
+    const paths = found?.paths.filter((path) => !allowed.includes(splitPath(path)[1])) ?? []
+    if (paths.length === 0) throw error
+    if (allowHidden !== true) refuseHidden({ paths, isComplete: true })
+    await publish([...allowed, ...paths.map((path) => splitPath(path)[1])])
+  })
 }
 
 /**
  * Shares a pin or a name, and returns the CID that became public. An existing version cannot be marked as shared, so
  * the content of a name is published again as a new, shared version.
  */
-export async function makePublic (
-  client: JsonClient,
-  pin: Shareable,
-  { allowHidden, ...options }: ShareOptions = {}
-): Promise<string> {
-  const [name, names] = [publishedName(pin), nameCalls(client)]
-  const state = name === undefined ? undefined : await names.get(name, options)
+export async function makePublic (client: JsonClient, pin: Shareable, options: ShareOptions = {}): Promise<string> {
+  const name = publishedName(pin)
+  const state = name === undefined ? undefined : await nameCalls(client).get(name, { signal: options.signal })
   if (state === undefined) {
-    if (allowHidden !== true) await requireNoHidden(client, pin.cid, options)
-    await markPublic(client, pin.cid, options)
+    await sharePin(client, pin.cid, options)
     return pin.cid
   }
-  const { current: { cid, content }, conflicts } = state
-  if (cid !== pin.cid) throw new SharingRefusedError('only the current version can be public. Use a private link')
+  const { current, conflicts } = state
+  if (current.cid !== pin.cid) {
+    throw new SharingRefusedError('only the current version can be public. Use a private link')
+  }
   if (conflicts.length > 0) throw new SharingRefusedError('this name has conflicts. Publish the right version first')
-  await names.publish(
-    state.name,
-    { kind: 'path', path: `/ipfs/${content}` },
-    { ...options, share: true, replaces: [cid] }
-  )
-  return content
+  await shareVersion(client, current, options)
+  return current.content
 }
 
 /** Stops sharing a pin or a name. Returns false if it was not shared. */

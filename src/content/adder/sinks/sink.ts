@@ -50,11 +50,17 @@ export const existingPin = (
 
 /** Reports the pin that a root had before the add, if any. */
 export function reportExisting (
-  { onExisting, keepOptions, pin: { expireAt } }: AddOptions,
+  { onExisting, isProtected, keepOptions, pin: { expireAt } }: AddOptions,
   pin: Pin | undefined,
   wasLost = false
 ): void {
-  if (pin !== undefined) onExisting?.({ ...existingPin(pin, { keepOptions, expireAt }), ...wasLost && { wasLost } })
+  if (pin === undefined) return
+  const keptOwner = isProtected?.(pin) === true
+  onExisting?.({
+    ...existingPin(pin, { keepOptions, expireAt }),
+    ...wasLost && { wasLost },
+    ...keptOwner && { keptOwner }
+  })
 }
 
 /** The peers allocated to some blocks, and the streamer that sends those blocks. */

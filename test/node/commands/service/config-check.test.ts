@@ -242,7 +242,8 @@ test('warns about each API that listens on a non-loopback address without creden
     expect(await warned(address), address).toEqual([])
   }
   const credentials = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'a:b', CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS: 'a:b' }
-  expect(await warned('/ip4/0.0.0.0/tcp/1', credentials)).toEqual([proxy])
+  expect(await warned('/ip4/0.0.0.0/tcp/1', credentials)).toEqual([])
+  expect(await warned('/ip4/0.0.0.0/tcp/1', { ...credentials, CLUSTER_OPENAPIS: 'ipfsproxy' })).toEqual([proxy])
   const { id, private_key: key } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as {
     id: string,
     private_key: string

@@ -73,7 +73,9 @@ test('prints the help and exits with 1 for a missing or unknown command', async 
 describe('init', () => {
   test('prints the same output and writes the same files as the Go implementation', async () => {
     const secret = '22'.repeat(32)
-    expect(await service(['init', '--consensus', 'crdt'], { env: { CLUSTER_SECRET: secret } })).toEqual(
+    const result = await service(['init', '--consensus', 'crdt'], { env: { CLUSTER_SECRET: secret } })
+    // Go has no notice about a public kubo.
+    expect({ ...result, stderr: result.stderr.replace(/.*publishes every file.*\n/, '') }).toEqual(
       recorded('init', '--consensus', 'crdt')
     )
     expect((await readdir(folder)).toSorted()).toEqual(['identity.json', 'peerstore', 'service.json'])

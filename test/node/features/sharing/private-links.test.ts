@@ -250,12 +250,17 @@ it('refuses a link that would open dotfiles, unless they are allowed', async () 
   const { stdout } = await pinswarm(peer, 'share', '--private', '--allow-hidden', 'app')
   expect(await textOf(`${stdout.trim()}/.env`)).toBe('.env')
   expect(await pinswarm(peer, 'share', 'app/public')).toMatchObject({ code: 0 })
+  await publish(peer, 'blog', ['a/.htaccess'])
+  expect(await pinswarm(peer, 'share', 'blog')).toMatchObject(failure('a/.htaccess'))
+  expect(await pinswarm(peer, 'share', '--allow-hidden', 'blog')).toMatchObject({ code: 0 })
+  expect(await statusOf(`${await gatewayOf(peer)}/name/blog/a/.htaccess`)).toBe(200)
 
   const entries = [{ kind: 'directory', path: 'fixed' } as const, file('fixed/.env', 'secret')]
   const cid = String((await collect(peer.add(entries, { pin: { name: 'fixed' } }))).at(-1)?.cid)
   expect(await pinswarm(peer, 'share', 'fixed')).toMatchObject(failure('secrets: .env. Share a part'))
   expect(await statusOf(`${await gatewayOf(peer)}/ipfs/${cid}/.env`)).toBe(404)
   expect(await textOf(`${await share(peer, '--allow-hidden', cid)}/.env`)).toBe('secret')
+  expect(await pinswarm(peer, 'share', 'fixed')).toMatchObject({ code: 0 })
 })
 
 it('lists the links that still open a removed path, and offers to revoke them', async () => {

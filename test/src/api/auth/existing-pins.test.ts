@@ -7,6 +7,8 @@ import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
 import { newToken } from '../../../../src/api/auth/tokens.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
 import { editingRoutes } from '../../../../src/api/routes/editing.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { shareKey } from '../../../../src/model/pin/sharing.ts'
 import { testCid } from '../../../contract/values.ts'
 import { EditingCluster } from '../../features/editing/editing-cluster.ts'
 import { existingPinTable, type ExistingPinToken, existingPinTokens } from './access-table.ts'
@@ -14,6 +16,8 @@ import { existingPinTable, type ExistingPinToken, existingPinTokens } from './ac
 const [hour, expiring, lasting] = [3_600_000, testCid(1), testCid(2)]
 
 function bodyOf (route: string, cid: string, expiry: number): FormData | string | null {
+  const [, edit] = route.split(' with ')
+  if (edit !== undefined) return `{"cids":["${cid}"],"set":${edit}}`
   if (route.startsWith('POST /pinset/')) return JSON.stringify({ cids: [cid], set: { expire_at: new Date(expiry) } })
   if (route.startsWith('pinsvc')) return JSON.stringify({ cid })
   if (!route.startsWith('POST /add')) return null
@@ -89,6 +93,23 @@ test.for(existingPinTable)(
   }
 )
 
+test.for([
+  '{"name":"own/new"}',
+  '{"metadata":{"kind":null}}',
+  '{"replication_factor_min":1,"replication_factor_max":1}'
+])(
+  'the edit %s changes the pin of another owner only with the scope unpin',
+  async (edit) => {
+    const changes = async (caller: ExistingPinToken): Promise<boolean> => {
+      const { before, after } = await outcomeOf(`POST /pinset/edit with ${edit}`, caller)
+      const essence = (pin?: Pin): string =>
+        JSON.stringify([pin?.name, pin?.metadata['kind'], pin?.replicationFactorMin])
+      return essence(before) !== essence(after)
+    }
+    expect([await changes('pin'), await changes('pin and unpin')]).toEqual([false, true])
+  }
+)
+
 test('a token without the scope unpin can give a new pin an expiry, and extend it', async () => {
   const cluster = await EditingCluster.of({})
   const { token, record } = await newToken({ owner: 'ana', scopes: ['pin'] }, 0)
@@ -100,4 +121,17 @@ test('a token without the scope unpin can give a new pin an expiry, and extend i
     statuses.push((await createApi(cluster.at(0).peer, options).fetch(request)).response.status)
   }
   expect(statuses).toEqual([200, 200, 403, 200, 403])
+})
+
+test("a token without the scope share cannot make another owner's shared direct pin recursive", async () => {
+  const cluster = await EditingCluster.of({})
+  const [{ peer }, cid] = [cluster.at(0), lasting.toString()]
+  await peer.pin(lasting, { mode: 'direct', metadata: { [shareKey]: cid } })
+  const { token, record } = await newToken({ owner: 'ana', scopes: ['read', 'pin'] }, 0)
+  const options = { login: loginWith({}), tokens: tokenGate({ find: async () => record }), clock: cluster.clock }
+  const init = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
+  const { status } = await cluster.run(
+    createApi(peer, options).fetch(new Request(`http://localhost/pins/${cid}`, init))
+  )
+  expect([status, (await peer.pinGet(lasting)).mode]).toEqual([403, 'direct'])
 })

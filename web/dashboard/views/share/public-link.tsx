@@ -18,9 +18,7 @@ export function PublicLink (
 
   const share = (): void =>
     act('Could not share', async () => {
-      // A public name also shows its later versions, so it allows hidden files only one by one.
-      if (publishedName(pin) !== undefined) await makePublic(client, pin)
-      else await unlessHidden(async (allowHidden) => await makePublic(client, pin, { allowHidden }))
+      await unlessHidden(async (allowHidden) => await makePublic(client, pin, { allowHidden }))
       return []
     })
   const unshare = (): void =>

@@ -28,7 +28,7 @@ async function findHidden (context: CtlContext, name: string, content: string) {
 }
 
 /**
- * Returns the refusal with a command that allows the hidden files, which a public name needs one by one. Returns
+ * Returns the refusal with a command that allows the hidden files, for a name that is to become public. Returns
  * undefined for any other error. `content` is the CID of the refused folder, optionally followed by a path.
  */
 export async function hiddenFileAdvice (
