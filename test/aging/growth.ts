@@ -13,7 +13,14 @@ const permanent = {
   names: { row: 'A name', kinds: ['leveldb /names/last'] },
   machines: {
     row: 'A machine or browser',
-    kinds: ['file members', 'leveldb /member-list', 'leveldb /member', 'leveldb /listed-tab', 'leveldb /listed-seen']
+    kinds: [
+      'file members',
+      'leveldb /member-list',
+      'leveldb /member',
+      'leveldb /listed-tab',
+      'leveldb /listed-seen',
+      'leveldb /withdrawals'
+    ]
   }
 }
 

@@ -53,6 +53,9 @@ export function replicatedRevocations (
       await update().catch((error: unknown) => log.warn('failed to apply the revocations:', errorText(error)))
       tasks.repeat('replicating revocations', interval, update)
     },
-    stop: async () => await tasks.stop()
+    stop: async () => {
+      tasks.spawn('replicating revocations', update)
+      await tasks.stop()
+    }
   }
 }

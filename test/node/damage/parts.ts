@@ -67,7 +67,7 @@ const damagedTokens: Outcome = {
   says: /tokens(?:\/\w\w)?.json is damaged.*checksum. Delete it/,
   remedy: [remove, 'token create ana --scope admin']
 }
-const localRevocations = ['token', 'upload token', 'admin.token', 'invite.token', 'password'] as const
+const localRevocations = ['admin.token', 'invite.token', 'password'] as const
 const olderCopy = 'An older copy cannot be detected'
 
 const keysAndLists: readonly Part[] = [{
@@ -114,7 +114,7 @@ const keysAndLists: readonly Part[] = [{
   flip: expiryYear,
   guardsAccess: true,
   missing: { manual: 'Its tokens stop working' },
-  older: { manual: olderCopy, returns: ['token'] },
+  older: harmless,
   flipped: damagedTokens,
   unwritable: writeDenied('tokens.json')
 }, {
@@ -123,7 +123,7 @@ const keysAndLists: readonly Part[] = [{
   flip: { at: /(?<="max_bytes":)[1-9]/ },
   guardsAccess: true,
   missing: { manual: 'Its tokens stop working' },
-  older: { manual: olderCopy, returns: ['upload token'] },
+  older: harmless,
   flipped: damagedTokens,
   unwritable: writeDenied('upload-tokens')
 }, {
@@ -484,6 +484,8 @@ const folders: readonly Part[] = [{
       says: /ipfs unclaimed/,
       returns: [
         ...localRevocations,
+        'token',
+        'upload token',
         'cancelled invitation',
         'machine',
         "revoked machine's invitation",
@@ -503,6 +505,7 @@ export const parts: readonly Part[] = [...keysAndLists, ...pinsetAndLedger, ...e
 /** What a server stores besides, and why it has no cells. */
 const withoutCells = {
   '{api,cluster.lock,tokens.lock,tokens.lock.*,**/*.tmp}': 'It exists only while the server or a command runs',
+  'revoked/*': 'A running server moves it to its database within seconds',
   'invitation.used': 'Only a repeated `join` reads it',
   'state-reset': 'Only `state cleanup` and `state import` write it',
   'rewards-first-start': 'It exists only until the first terms are signed',
