@@ -134,12 +134,17 @@ test("two users cannot list, read or remove each other's photos by any route", a
     'GET /health',
     'GET /health/ready',
     'GET /names',
+    'GET /pins',
     'GET /rewards/enabled',
-    'GET /sharing/links'
+    'GET /sharing',
+    'GET /sharing/links',
+    'POST /account/erase',
+    'POST /login',
+    'POST /sharing/parents'
   ])
 
-  // The proxy has no tokens. It listens on loopback, where it is closed to web pages.
-  expect(await (await fetch(`${proxy}/api/v0/pin/ls`, { method: 'POST' })).text()).toContain(cid)
+  // The proxy admits only admins, and is closed to web pages.
+  expect((await fetch(`${proxy}/api/v0/pin/ls`, { method: 'POST' })).status).toBe(401)
   for (const command of [...proxyCommands.keys(), ...embeddedCommands.keys()]) {
     for (const [method, isPlain] of [['POST', false], ['POST', true], ['GET', true]] as const) {
       const response = await send(ben, { method, isPlain, url: `${proxy}/api/v0/${command}?arg=${cid}` })
