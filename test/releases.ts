@@ -38,8 +38,10 @@ export async function buildRelease (release: Release): Promise<string> {
   const cwd = source.path
   await execute('git', ['archive', '--output', join(cwd, 'source.tar'), releases[release]], { cwd: root })
   await execute('tar', ['-xf', 'source.tar'], { cwd })
-  // The `prepare` script builds the package.
-  await execute('npm', ['ci', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'], { cwd })
+  // The `prepare` script builds the package. After a build with Vite, NODE_ENV would make npm omit its tools.
+  await execute('npm', ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'], {
+    cwd
+  })
   await cp(join(cwd, 'node_modules/node/bin/node'), join(cwd, 'dist/bin/node'))
   for (const path of ['package.json', 'dist', ...external.map((name) => `node_modules/${name}`)]) {
     await cp(join(cwd, path), join(staged.path, path), { recursive: true })

@@ -72,7 +72,7 @@ test('without another address, the dashboard and connected() report the cause, a
 
   const better = await cluster.link([node], { only: both })
   await page.goto(`${base}/webui/#${better}`)
-  await page.getByRole('button', { name: 'Join' }).click()
+  await page.getByRole('button', { name: 'Continue' }).click()
   await isLive(page)
   await expect(banner).toBeHidden()
   await follower.close()

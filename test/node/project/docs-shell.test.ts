@@ -38,6 +38,8 @@ esac
 '' | -c | join) exec run-peer pinswarm "$@" ;;
 service) shift; exec ipfs-cluster-service "$@" ;;
 secret | config) ;;
+# Several blocks join with the same invitation.
+invite) [ -e ~/peers ] || pinswarm; [ $# = 1 ] && set -- invite --uses 9 ;;
 state) [ -e ~/peers ] && ipfs-cluster-ctl add --name README.md ~/README.md && stop-peer ;;
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 *) [ -e ~/peers ] || pinswarm ;;
