@@ -98,7 +98,8 @@ it('enforces the limits of a scoped token', async () => {
     })
   }
   const client = clientOf({ namePrefix: 'a/' })
-  expect(await collect(client.pinSet([one, two], { name: 'a/3' }))).toMatchObject([
+  const withUnpin = clientOf({ namePrefix: 'a/', scopes: ['read', 'pin', 'unpin'] })
+  expect(await collect(withUnpin.pinSet([one, two], { name: 'a/3' }))).toMatchObject([
     { outcome: 'changed', pin: { name: 'a/3' } },
     { outcome: 'failed' }
   ])
