@@ -8,7 +8,10 @@ import { createKubo, runIpfs } from '../programs.ts'
 
 test.runIf(has('kubo'))(`init warns unless kubo is known to be private${needs('kubo')}`, async () => {
   const kubo = await createKubo()
-  onTestFinished(async () => await kubo.remove())
+  onTestFinished(async () => {
+    await kubo.stop()
+    await kubo.remove()
+  })
   const api = `/ip4/127.0.0.1/tcp/${kubo.apiPort}`
   const notice = async (...args: string[]) => {
     const env = { IPFS_CLUSTER_PATH: await temporaryFolder(), CLUSTER_IPFSHTTP_NODEMULTIADDRESS: api }
