@@ -54,6 +54,7 @@ export function replicatedRevocations (
       tasks.repeat('replicating revocations', interval, update)
     },
     stop: async () => {
+      // `stop` waits for this last run, which stores the pending notes.
       tasks.spawn('replicating revocations', update)
       await tasks.stop()
     }

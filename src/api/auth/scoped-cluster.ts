@@ -92,7 +92,7 @@ export function checkNamePrefix (grant: Grant | undefined, pinName: string): voi
   }
 }
 
-/** Returns true if an edit changes the name or the metadata of a pin, apart from its share mark, or may lower its copies. */
+/** Returns true if an edit renames a pin, changes metadata other than the share mark, or may lower its copies. */
 const weakens = (edit: PinEdit, pin: Pin): boolean =>
   (edit.name ?? pin.name) !== pin.name
   || Object.entries(edit.metadata ?? {}).some(([key, value]) =>
@@ -145,7 +145,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
   const isProtected = ({ metadata }: Pin): boolean => metadata[ownerKey] !== owner && !hasScope(grant, 'unpin')
-  const guards = {
+  /** The options for a request that names stored content, instead of uploading it. */
+  const storedGuards = {
     isProtected,
     checkReplaced: (pin: Pin, before: Pin): void => {
       checkReplaced(pin, before)
@@ -259,10 +260,10 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
 
-  const checking = <T extends EditOptions>(options: T, check = checkName): T => ({
+  const checking = <T extends EditOptions>(options: T, check: (pin: Pin) => void): T => ({
     ...options,
     check: (pin) => {
-      check(pin.name)
+      check(pin)
       options.check?.(pin)
     }
   })
@@ -284,20 +285,20 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
         }
       }
       const check = (pin: Pin): void => {
+        checkName(pin.name)
         if (isProtected(pin) && weakens(edit, pin)) {
           throw forbidden(
             "changing the name or metadata of another owner's file, or lowering its copies, needs the scope unpin"
           )
         }
-        options.check?.(pin)
       }
-      return pinSet(pins, edit, checking({ ...options, check }))
+      return pinSet(pins, edit, checking(options, check))
     }),
     pinRestore: pinRestore && ((pins, options = {}) => {
       if (maxPins !== undefined) {
         throw forbidden('a token with a quota cannot restore files. Pin the CIDs again instead')
       }
-      return pinRestore(pins, checking(options, checkNewName))
+      return pinRestore(pins, checking(options, ({ name }) => checkNewName(name)))
     }),
     pin: async (cid, options = {}, abort = {}) => {
       const { name = '', pinUpdate } = options
@@ -312,7 +313,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)
       const wanted = isUpdate ? await updating(options, abort) : options
-      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), { ...abort, ...guards })
+      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), { ...abort, ...storedGuards })
       return await copying(pinUpdate ?? cid, abort, async () => await reserved(cid, make))
     },
     pinPath: async (path, options = {}, abort = {}) => {
@@ -320,7 +321,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       checkNewName(options.name)
       checkMetadata(options)
       const wanted = await updating(options, abort)
-      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), { ...abort, ...guards })
+      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), { ...abort, ...storedGuards })
       return await copying(options.pinUpdate, abort, async () => await reserved(undefined, make))
     },
     unpin: async (cid, options = {}) => {

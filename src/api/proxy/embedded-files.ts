@@ -18,7 +18,7 @@ import { booleanOption } from './flags.ts'
 import { KuboApiError, kuboJson, notSupported } from './responses.ts'
 import { editRemedy } from './unsupported.ts'
 
-export function fileNode ({ cid, bytes }: Block): UnixFsNode {
+function fileNode ({ cid, bytes }: Block): UnixFsNode {
   const node = unixFsNode(cid, bytes)
   if (node.kind === 'raw' && cid.code !== raw.code) {
     throw new KuboApiError(500, `${cid} is not a file or a directory. Read it with \`dag get\``)

@@ -43,7 +43,7 @@ export interface ExistingPin {
   readonly name: string
   readonly shared: boolean
   readonly sharded: boolean
-  /** True if the pin belongs to another owner, so that it has kept its name and its metadata. */
+  /** True if the name and the metadata of the pin were kept, because it belongs to another owner. */
   readonly keptOwner?: boolean | undefined
   /** True if the given expiry was not applied, because it would have shortened the life of the pin. */
   readonly keptExpiry?: boolean | undefined

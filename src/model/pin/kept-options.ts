@@ -7,7 +7,7 @@ type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFacto
 export const laterExpiry = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.max(one, other)
 
-/** The factor -1 means every peer. */
+/** Returns the higher of two replication factors. The factor -1 means every peer, so it is the highest. */
 export const higherFactor = (one: number, other: number): number => Math.min(one, other) < 0 ? -1 : Math.max(one, other)
 
 /**

@@ -31,8 +31,8 @@ export class SharingRefusedError extends Error {
 
 export interface ShareOptions extends AbortOptions {
   /**
-   * Whether to share a folder even if it has dotfiles, or the search for them has not finished. Otherwise, that rejects
-   * with the code `hidden_file`. A published name then allows those that were found, also in later versions.
+   * Whether to share a folder that has dotfiles, or whose search for them has not finished. If false, the call rejects
+   * with the code `hidden_file`. If true, the dotfiles found in a published name stay allowed in its later versions.
    * @default false
    */
   readonly allowHidden?: boolean | undefined
@@ -68,7 +68,7 @@ export async function markPublic (client: JsonClient, cid: string, options: Abor
   await mark(client, cid, cid, options)
 }
 
-/** Searches a pin for hidden files. A server up to 0.7.0 cannot. */
+/** Searches a pin for hidden files. The result is incomplete if the server runs 0.7.0 or earlier. */
 async function hiddenIn (
   client: JsonClient,
   target: Omit<Shareable, 'name'>,
@@ -91,7 +91,7 @@ async function sharePin (client: JsonClient, cid: string, { allowHidden, ...opti
   await markPublic(client, cid, options)
 }
 
-/** Publishes the content of a version again as shared. With `allowHidden`, the name then allows its hidden files. */
+/** Publishes a shared version with the same content. With `allowHidden`, adds its hidden files to the allowed ones. */
 async function shareVersion (
   client: JsonClient,
   { name, cid, content, hidden: allowed }: NameVersion,
@@ -103,15 +103,17 @@ async function shareVersion (
       { kind: 'path', path: `/ipfs/${content}` },
       { ...options, share: true, replaces: [cid], hidden }
     )
-  await publish().catch(async (error: unknown) => {
-    const found = errorCodeOf(error) === 'hidden_file'
-      ? await hiddenIn(client, { cid, path: 'content' }, options)
-      : undefined
-    const paths = found?.paths.filter((path) => !allowed.includes(splitPath(path)[1])) ?? []
+  try {
+    await publish()
+  } catch (error) {
+    if (errorCodeOf(error) !== 'hidden_file') throw error
+    const nameOf = (path: string): string => splitPath(path)[1]
+    const found = await hiddenIn(client, { cid, path: 'content' }, options)
+    const paths = found.paths.filter((path) => !allowed.includes(nameOf(path)))
     if (paths.length === 0) throw error
     if (allowHidden !== true) refuseHidden({ paths, isComplete: true })
-    await publish([...allowed, ...paths.map((path) => splitPath(path)[1])])
-  })
+    await publish([...allowed, ...paths.map(nameOf)])
+  }
 }
 
 /**

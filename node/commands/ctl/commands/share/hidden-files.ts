@@ -28,7 +28,7 @@ async function findHidden (context: CtlContext, name: string, content: string) {
 }
 
 /**
- * Returns the refusal with a command that allows the hidden files, for a name that is to become public. Returns
+ * Returns the message for a name that cannot be shared, with the command that allows its hidden files. Returns
  * undefined for any other error. `content` is the CID of the refused folder, optionally followed by a path.
  */
 export async function hiddenFileAdvice (
