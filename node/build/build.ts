@@ -199,7 +199,7 @@ async function buildPackage (): Promise<void> {
     cp(join(levelFolder, 'prebuilds'), join(dist, 'prebuilds'), { recursive: true }),
     build({
       ...forNode,
-      entryPoints: { ...entries, 'age-node': 'src/age.ts', node: 'node/index.ts', ...programEntries },
+      entryPoints: { ...entries, 'age-node': 'node/age.ts', node: 'node/index.ts', ...programEntries },
       chunkNames: 'chunks/node/[name]-[hash]'
     }),
     buildBundle('daemon'),

@@ -10,6 +10,7 @@ import { costLines } from './components/costs.ts'
 import { raftLines } from './components/raft.ts'
 import { rewardsLines } from './components/rewards.ts'
 import { syncLines } from './components/sync.ts'
+import { folderLines } from './folders/main.ts'
 import { benchLight } from './light/bench.ts'
 import { profileLines } from './process/profile.ts'
 import { figures } from './report/figures.ts'
@@ -62,6 +63,8 @@ Output:
 Other benchmarks:
   --browser [--only member,pins,content,tabs,scroll,size] [--pins 20000,100000]   browser tabs
   --sync [--pins 20000,100000] [--batch 1]   syncing a pinset to a new peer
+  --folders [--only bytes,cpu] [--small 10000] [--program FILE|RELEASE]
+                                             publish, get, sync and backup, beside restic and age
   --raft [--pins 20000]                      three Raft peers
   --rewards                                  audits and settlement; writes 10 GiB
   --costs                                    signatures, hashes, fsync and round trips on this machine
@@ -124,6 +127,7 @@ const { values } = parseArgs({
     browser: { type: 'boolean', default: false },
     profile: { type: 'string' },
     sync: { type: 'boolean', default: false },
+    folders: { type: 'boolean', default: false },
     rewards: { type: 'boolean', default: false },
     raft: { type: 'boolean', default: false },
     light: { type: 'boolean', default: false },
@@ -210,6 +214,9 @@ else if (values.browser) {
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))
+} else if (values.folders) {
+  console.log(machine)
+  for await (const line of folderLines(values)) console.log(line)
 } else if (values.rewards) {
   console.log(machine)
   for await (const line of rewardsLines()) console.log(line)

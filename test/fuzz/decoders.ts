@@ -128,7 +128,7 @@ import values from '../vectors/wire/msgpack.json' with { type: 'json' }
 import pins from '../vectors/wire/pin-proto.json' with { type: 'json' }
 import pubsub from '../vectors/wire/pubsub.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
-import { ageDecoder } from './age.ts'
+import { ageDecoders } from './age.ts'
 import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { dhtDecoders } from './dht.ts'
@@ -953,7 +953,7 @@ export const decoders: readonly Decoder[] = [
       ) => encoder.encode(encodeVersion({ ...sampleRecord, ...fields }))),
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
-  ageDecoder,
+  ...ageDecoders,
   ...linkDecoders,
   ...nameDecoders,
   ...packDecoders,

@@ -2,7 +2,7 @@
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
-import * as age from '../../../src/content/encryption/age.ts'
+import { protectedKeyIn, unlockKey } from '../../../src/content/encryption/age.ts'
 import {
   type Decryption,
   DecryptionError,
@@ -10,9 +10,10 @@ import {
   InvalidKeyError
 } from '../../../src/content/encryption/cipher.ts'
 import { decodeKeyText, keyProblems } from '../../../src/content/encryption/key-text.ts'
+import * as age from '../../age.ts'
 import { askForSecret } from '../../system/secret-prompt.ts'
 import { UsageError } from '../../system/usage-error.ts'
-import { chunksOf, digestOfBytes } from './files.ts'
+import { digestOfBytes, mapContent } from './files.ts'
 import { notRecipient, readKeyFile } from './key-files.ts'
 
 export interface EntryEncryption extends Encryption {
@@ -35,7 +36,7 @@ export async function encryptionTo (recipients: readonly string[]): Promise<Entr
       for await (const entry of entries) {
         // The source URL is dropped, because the peer could download the plaintext from it.
         yield entry.kind === 'file'
-          ? { ...entry, source: undefined, content: encryption.encrypt(chunksOf(entry.content)) }
+          ? { ...entry, source: undefined, content: await mapContent(entry.content, encryption.encrypt) }
           : entry
       }
     }
@@ -63,14 +64,14 @@ async function unlock (path: string, binary: Uint8Array): Promise<string> {
   }
   const passphrase = await askForSecret(`Passphrase for ${printable(path)}: `)
   if (!passphrase) throw new UsageError(`no passphrase was entered for ${path}`)
-  const plaintext = await age.unlockKey(binary, passphrase)
+  const plaintext = await unlockKey(binary, passphrase)
   if (plaintext !== undefined) return decodeKeyText(plaintext)
   throw new UsageError(`the passphrase for ${path} is wrong, or that file is damaged. Try again`)
 }
 
 async function keyTextAt (path: string): Promise<string> {
   const bytes = readKeyFile(path)
-  const binary = age.protectedKeyIn(bytes)
+  const binary = protectedKeyIn(bytes)
   if (binary === undefined) return decodeKeyText(bytes)
   const digest = digestOfBytes(binary)
   return await unlocked.getOrInsertComputed(digest, async () => await unlock(path, binary)).catch((error: unknown) => {
@@ -81,7 +82,7 @@ async function keyTextAt (path: string): Promise<string> {
 
 /** Throws UsageError unless a job could use these key files. */
 export async function requireUnattendedKeys (paths: readonly string[]): Promise<void> {
-  const locked = paths.find((path) => age.protectedKeyIn(readKeyFile(path)) !== undefined)
+  const locked = paths.find((path) => protectedKeyIn(readKeyFile(path)) !== undefined)
   if (locked !== undefined) {
     throw new UsageError(
       `${locked} is protected by a passphrase, which a job cannot ask for. Sync without --every, or ${plainCopyRemedy}`

@@ -19,7 +19,9 @@ import {
 import { readdir } from 'node:fs/promises'
 import { getSystemErrorMap } from 'node:util'
 import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
 import { errorText } from '../../../src/base/component.ts'
+import { concat } from '../../../src/base/encoding/bytes.ts'
 import { bytesOfName, nameOfBytes } from '../../../src/base/encoding/file-names.ts'
 import type { AddEntry, EntryAttributes } from '../../../src/content/adder/adder.ts'
 import { storesAttributes } from '../../../src/content/adder/attributes.ts'
@@ -328,6 +330,15 @@ export async function* entriesAt (path: string, name: string, options: WalkOptio
 
 export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
   yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
+}
+
+/** Passes content through a stream. The result for a small file is in memory too, so that it can share a packet. */
+export async function mapContent (
+  content: Content,
+  convert: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
+): Promise<Content> {
+  const converted = convert(chunksOf(content))
+  return content instanceof Uint8Array ? concat(await toArray(converted)) : converted
 }
 
 /** Converts upload entries to the form that an importer in this process accepts, with file content as chunks. */

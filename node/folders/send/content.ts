@@ -10,6 +10,7 @@ import {
   chunksOf,
   FileError,
   type Found,
+  mapContent,
   obstacleOf,
   type OnEntry,
   realPathOf,
@@ -158,11 +159,12 @@ export class LocalContent {
       if (read.kind !== 'file') yield read
       else if (this.encryption === undefined) yield { ...read, content: this.#untilFailure(read.path, read.content) }
       else {
-        const [plaintext, stored] = [
-          chunksOf(this.#untilFailure(read.path, read.content)),
-          options.ciphertexts?.get(read.path)
-        ]
-        yield { ...read, content: stored ? sentAgain(plaintext, stored) : this.encryption.encrypt(plaintext) }
+        const plaintext = this.#untilFailure(read.path, read.content)
+        const stored = options.ciphertexts?.get(read.path)
+        const content = stored
+          ? sentAgain(chunksOf(plaintext), stored)
+          : await mapContent(plaintext, this.encryption.encrypt)
+        yield { ...read, content }
       }
     }
   }

@@ -8,6 +8,8 @@ import {
   identityToRecipient
 } from 'age-encryption'
 import { chunksOf } from '../../base/async/stream-chunks.ts'
+import { toArray } from '../../base/async/to-array.ts'
+import { concat } from '../../base/encoding/bytes.ts'
 import {
   ageHeader,
   type Decryption,
@@ -22,7 +24,8 @@ import { decodeKeyText, identityProblem, keyLines, type KeyProblem, keyProblems,
 type Chunks = AsyncIterable<Uint8Array>
 
 /** The sizes in the age format, which appends an authentication tag of 16 bytes to each chunk of 64 KiB. */
-const [chunkBytes, tagBytes] = [65_536, 16]
+export const chunkBytes = 65_536
+export const tagBytes = 16
 /** The maximum header size, enough for about 40,000 recipients. The age library itself buffers a header of any size. */
 const maxHeaderBytes = 4 * 2 ** 20
 
@@ -38,6 +41,29 @@ function streamOf (content: Chunks): ReadableStream<Uint8Array> {
   })
 }
 
+/** Encrypts and decrypts files with valid keys. Node.js has a faster implementation than the age library. @internal */
+export interface AgeEngine {
+  readonly encrypter: (recipients: readonly string[]) => Encryption['encrypt']
+  /** The returned function resolves with the plaintext once it has accepted the header of a file. */
+  readonly decrypter: (identities: readonly string[]) => (content: Chunks) => Promise<Chunks>
+}
+
+/** @internal */
+export const libraryEngine: AgeEngine = {
+  encrypter: (recipients) => {
+    const encrypter = new Encrypter()
+    for (const recipient of recipients) encrypter.addRecipient(recipient)
+    return async function* (content) {
+      yield* chunksOf(await encrypter.encrypt(streamOf(content)))
+    }
+  },
+  decrypter: (identities) => {
+    const decrypter = new Decrypter()
+    for (const identity of identities) decrypter.addIdentity(identity)
+    return async (content) => chunksOf(await decrypter.decrypt(streamOf(content)))
+  }
+}
+
 /**
  * Generates a key pair. Files that are encrypted to `recipient` can be read only with `identity`. A post-quantum key
  * makes each file about 1.5 kB larger, and needs version 1.3 of the age program.
@@ -51,12 +77,16 @@ export async function generateKey (
 
 /** Creates an `Encryption` for age public keys. Throws InvalidKeyError if there is none, or if one is invalid. */
 export async function encryptionTo (recipients: readonly string[]): Promise<Encryption> {
+  return await encryptionOf(libraryEngine, recipients)
+}
+
+/** @internal */
+export async function encryptionOf (engine: AgeEngine, recipients: readonly string[]): Promise<Encryption> {
   if (recipients.length === 0) throw new InvalidKeyError('at least one recipient is required', 0, 'empty')
   const sorted = sortedRecipients(recipients)
-  const encrypter = new Encrypter()
   for (const recipient of sorted) {
     try {
-      encrypter.addRecipient(recipient)
+      new Encrypter().addRecipient(recipient)
     } catch {
       const index = recipients.findIndex((each) => each.trim() === recipient)
       const reason = recipientProblem(recipient) ?? 'mistyped'
@@ -67,23 +97,26 @@ export async function encryptionTo (recipients: readonly string[]): Promise<Encr
       )
     }
   }
-  const emptyFileBytes = (await encrypter.encrypt('')).length
+  const encrypt = engine.encrypter(sorted)
+  const emptyFileBytes = concat(await toArray(encrypt(chunksOf(null)))).length
   return {
     recipients: sorted,
     recipientsHash: hashRecipients(sorted),
     // The size of an empty file includes the first tag. For one file, the result is exact.
     sizeOf: ({ files, bytes }) =>
       bytes + files * emptyFileBytes + Math.max(0, Math.ceil(bytes / chunkBytes) - 1) * tagBytes,
-    async *encrypt (content) {
-      yield* chunksOf(await encrypter.encrypt(streamOf(content)))
-    }
+    encrypt
   }
 }
 
-/** Implements `Decryption.decrypt`. @internal */
-export async function* decrypt (decrypter: Decrypter, content: Chunks, name: string): AsyncGenerator<Uint8Array> {
+/** Implements `Decryption.decrypt`. */
+async function* decrypt (
+  open: ReturnType<AgeEngine['decrypter']>,
+  content: Chunks,
+  name: string
+): AsyncGenerator<Uint8Array> {
   let start = ''
-  let plaintext: ReadableStream<Uint8Array> | undefined
+  let plaintext: Chunks | undefined
   let readError: unknown
   async function* bounded (): AsyncGenerator<Uint8Array> {
     let bytes = 0
@@ -101,8 +134,8 @@ export async function* decrypt (decrypter: Decrypter, content: Chunks, name: str
   }
   const source = bounded()
   try {
-    plaintext = await decrypter.decrypt(streamOf(source))
-    yield* chunksOf(plaintext)
+    plaintext = await open(source)
+    yield* plaintext
   } catch (cause) {
     if (cause === readError) throw cause
     const reason = plaintext !== undefined ? 'damaged' : start === ageHeader ? 'other_key' : 'not_age'
@@ -118,8 +151,13 @@ export async function* decrypt (decrypter: Decrypter, content: Chunks, name: str
  * InvalidKeyError if there is no item, or if one is invalid.
  */
 export async function decryptionWith (identities: readonly string[]): Promise<Decryption> {
+  return await decryptionOf(libraryEngine, identities)
+}
+
+/** @internal */
+export async function decryptionOf (engine: AgeEngine, identities: readonly string[]): Promise<Decryption> {
   if (identities.length === 0) throw new InvalidKeyError('at least one identity is required', 0, 'empty')
-  const decrypter = new Decrypter()
+  const keys: string[] = []
   const recipients: string[] = []
   for (const [index, text] of identities.entries()) {
     const invalid = (reason: KeyProblem): Error =>
@@ -128,7 +166,8 @@ export async function decryptionWith (identities: readonly string[]): Promise<De
     if (lines.length === 0) throw invalid('empty')
     for (const { key } of lines) {
       try {
-        decrypter.addIdentity(key)
+        new Decrypter().addIdentity(key)
+        keys.push(key)
         recipients.push(await identityToRecipient(key))
       } catch {
         // The error of the library is dropped, because it quotes the key.
@@ -136,7 +175,8 @@ export async function decryptionWith (identities: readonly string[]): Promise<De
       }
     }
   }
-  return { recipients: sortedRecipients(recipients), decrypt: (content, name) => decrypt(decrypter, content, name) }
+  const open = engine.decrypter(keys)
+  return { recipients: sortedRecipients(recipients), decrypt: (content, name) => decrypt(open, content, name) }
 }
 
 /** Returns the binary form of a key file that `age --passphrase` has encrypted. Returns undefined for any other file. */

@@ -33,6 +33,9 @@ function statOf (pid: number): { readonly parent: number, readonly own: number, 
 /** Returns the CPU seconds used by all threads of a process, or NaN if it does not exist. */
 export const cpuTime = (pid: number): number => statOf(pid).own
 
+/** Returns the CPU seconds used by the children of this process that have ended. */
+export const cpuTimeOfChildren = (): number => statOf(process.pid).ofEnded
+
 /** Returns the CPU seconds used by a process and all its descendants, including those that have ended. */
 export function cpuTimeOfTree (root: number): number {
   const all = readdirSync('/proc').map(Number).filter(Number.isInteger).map((pid) => ({ pid, ...statOf(pid) }))

@@ -13,6 +13,10 @@ export class Link {
   delay = 0
   /** Bytes per second, in each direction. */
   bandwidth = Infinity
+  /** The bytes that have passed, in both directions together. */
+  bytes = 0
+  /** The link is cut once `bytes` has reached this value. */
+  cutAt = Infinity
   readonly #target: () => number
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
@@ -87,6 +91,7 @@ export class Link {
   }
 
   async #pass (bytes: number): Promise<void> {
+    if ((this.bytes += bytes) >= this.cutAt) this.state = 'cut'
     if (this.#state === 'silent') await this.#opened.promise
     const wait = this.delay + 1000 * bytes / this.bandwidth
     if (wait > 0) {
