@@ -1,4 +1,5 @@
 /** Connects backup and restore to the REST API of a peer. */
+import { blocksIn } from '../../src/api/client/block-batches.ts'
 import { clientOf } from '../../src/api/client/client-of.ts'
 import type { JsonClient } from '../../src/api/client/json-client.ts'
 import { valueOf } from '../../src/api/client/requests/responses.ts'
@@ -14,7 +15,6 @@ import { systemClock } from '../../src/base/component.ts'
 import { concat } from '../../src/base/encoding/bytes.ts'
 import { asObject } from '../../src/base/encoding/go/json.ts'
 import { type ErrorCode, errorCodeOf } from '../../src/base/error-codes.ts'
-import { readCar } from '../../src/content/adder/car.ts'
 import { IncompleteFileError } from '../../src/features/backup/archive.ts'
 import type { NameTarget } from '../../src/features/backup/restore-name.ts'
 import { catchesUp } from '../../src/model/log-progress.ts'
@@ -108,8 +108,8 @@ export function remoteCluster (
         for (let at = 0; hasBatches && at < wanted.length; at += maxBlocks) {
           const blocks = wanted.slice(at, at + maxBlocks).map(({ cid, root }) => ({ cid: `${cid}`, root: `${root}` }))
           let count = 0
-          const { body } = await client.requestBytes(...requestOf(backupApi.pinBlocks), { signal, json: { blocks } })
-          for await (const block of (await readCar(body)).blocks) {
+          const response = client.requestBytes(...requestOf(backupApi.pinBlocks), { signal, json: { blocks } })
+          for await (const block of blocksIn(response)) {
             count++
             yield block
           }

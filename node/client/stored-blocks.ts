@@ -1,6 +1,6 @@
 /** Reads single blocks from the cluster, or from the backup that is open. */
 import type { CID } from 'multiformats/cid'
-import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
+import { type BatchedGet, batchedGet } from '../../src/api/client/block-batches.ts'
 import { advanced } from '../system/progress-channel.ts'
 import type { ClientContext } from './context.ts'
 import { remoteCluster } from './remote-cluster.ts'
@@ -9,11 +9,11 @@ import { remoteCluster } from './remote-cluster.ts'
 const blockTimeout = 20_000
 
 /** Returns a reader for the blocks below the pin `root`. */
-export function blocksBelow ({ client, signal, backup }: ClientContext, root: CID): BlockGet {
+export function blocksBelow ({ client, signal, backup }: ClientContext, root: CID): BatchedGet {
   const remote = remoteCluster(client, signal, blockTimeout)
-  return backup?.blockGet ?? (async (cid) => {
-    const block = await remote.block(root, cid)
-    advanced()
-    return block
+  const get = batchedGet({
+    many: (cids) => remote.blocks(cids.map((cid) => ({ cid, root }))),
+    one: async (cid) => await remote.block(root, cid)
   })
+  return backup?.blockGet ?? (async (cid, options) => await get(cid, options).finally(advanced))
 }

@@ -1,5 +1,6 @@
 /** Selects a version by the ID or time in an argument, and reads the content of versions. */
 import { CID } from 'multiformats/cid'
+import type { BatchedGet } from '../../src/api/client/block-batches.ts'
 import { blocksByName } from '../../src/api/client/version-blocks.ts'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { BlockGet } from '../../src/content/ipfs/dag/resolve.ts'
@@ -47,7 +48,7 @@ export function blocksOfVersion (
   context: ClientContext,
   version: NameVersion,
   known?: ReadonlyMap<string, Uint8Array>
-): BlockGet {
+): BatchedGet {
   const [byCid, byName] = [blocksBelow(context, CID.parse(version.cid)), blocksByName(context, version, known)]
   return async (cid, options) => await (await usesUploadToken(context, version.name) ? byName : byCid)(cid, options)
 }
@@ -56,9 +57,9 @@ export function blocksOfVersion (
 export function rootOf (
   context: ClientContext,
   version: NameVersion,
-  known?: ReadonlyMap<string, Uint8Array>
+  known?: ReadonlyMap<string, Uint8Array>,
+  download = blocksOfVersion(context, version, known)
 ): StoredNode {
-  const download = blocksOfVersion(context, version, known)
   // A comparison reads each changed folder twice.
   const recent = new LruMap<string, Uint8Array>(256)
   const blockGet: BlockGet = async (each) => {

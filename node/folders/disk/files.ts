@@ -14,12 +14,14 @@ import {
   readlinkSync,
   readSync,
   realpathSync,
-  type Stats
+  type Stats,
+  statSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { getSystemErrorMap } from 'node:util'
 import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
+import { yieldEvery } from '../../../src/base/async/turns.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { concat } from '../../../src/base/encoding/bytes.ts'
 import { bytesOfName, nameOfBytes } from '../../../src/base/encoding/file-names.ts'
@@ -54,7 +56,7 @@ export interface WalkOptions {
 }
 
 /** Files up to this size in bytes are read in a single call. */
-const smallFile = 256 * 1024
+export const smallFile = 256 * 1024
 
 /** Converts a path for file system calls. A name that is not valid UTF-8 is passed as raw bytes. */
 export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))
@@ -113,14 +115,23 @@ export async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<stri
   return result
 }
 
+const pause = yieldEvery(256)
+
 /** Returns the digest of a file, or of its first `length` bytes, which must be at least one. */
-export const digestOfFile = async (path: string, signal?: AbortSignal, length = Infinity): Promise<string> =>
-  await digestOf(createReadStream(onDisk(path), { signal, end: length - 1, highWaterMark: smallFile })).catch(
-    (cause: unknown) => {
-      signal?.throwIfAborted()
-      throw fileError('read', path, cause)
-    }
-  )
+export async function digestOfFile (path: string, signal?: AbortSignal, length = Infinity): Promise<string> {
+  try {
+    // A small file is read synchronously, so this lets signals and timers have their turn.
+    await pause()
+    signal?.throwIfAborted()
+    advanced()
+    return statSync(onDisk(path)).size <= smallFile
+      ? digestOfBytes(readFileSync(onDisk(path)).subarray(0, length))
+      : await digestOf(createReadStream(onDisk(path), { signal, end: length - 1, highWaterMark: smallFile }))
+  } catch (cause) {
+    signal?.throwIfAborted()
+    throw fileError('read', path, cause)
+  }
+}
 
 /** Returns the absolute path without symbolic links. */
 export function realPathOf (path: string): string {
@@ -336,7 +347,7 @@ export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
 export async function mapContent (
   content: Content,
   convert: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
-): Promise<Content> {
+): Promise<Uint8Array | AsyncIterable<Uint8Array>> {
   const converted = convert(chunksOf(content))
   return content instanceof Uint8Array ? concat(await toArray(converted)) : converted
 }

@@ -1,5 +1,5 @@
 /** Flushes the entries of a folder to the disk. */
-import { closeSync, constants, fsync, open } from 'node:fs'
+import { closeSync, constants, fsync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
@@ -7,7 +7,7 @@ import { codeOf } from '../../system/files.ts'
 import { advanced } from '../../system/progress-channel.ts'
 import { fileError, onDisk } from './files.ts'
 
-const [openAsync, fsyncAsync] = [promisify(open), promisify(fsync)]
+const fsyncAsync = promisify(fsync)
 const concurrency = 16
 /** Windows flushes only a file that is open for writing. */
 const flags = process.platform === 'win32'
@@ -18,7 +18,7 @@ const writeFailures: ReadonlySet<string | undefined> = new Set(['EIO', 'ENOSPC',
 
 async function flush (path: string): Promise<void> {
   try {
-    const descriptor = await openAsync(onDisk(path), flags)
+    const descriptor = openSync(onDisk(path), flags)
     await fsyncAsync(descriptor).finally(() => closeSync(descriptor))
     advanced()
   } catch (cause) {
@@ -26,7 +26,12 @@ async function flush (path: string): Promise<void> {
   }
 }
 
-/** Makes these entries and their names survive a power loss. */
-export async function flushEntries (paths: readonly string[]): Promise<void> {
-  await forEachConcurrently(new Set([...paths, ...paths.map((path) => dirname(path))]), concurrency, flush)
+/** Makes the content of these entries survive a power loss, but not their names. */
+export async function flushContents (paths: Iterable<string>): Promise<void> {
+  await forEachConcurrently(paths, concurrency, flush)
+}
+
+/** Makes these entries and their names survive a power loss. Of those in `named`, only the names need that. */
+export async function flushEntries (paths: readonly string[], named: readonly string[] = []): Promise<void> {
+  await flushContents(new Set([...paths, ...[...paths, ...named].map((path) => dirname(path))]))
 }

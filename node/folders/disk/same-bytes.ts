@@ -23,14 +23,14 @@ export interface CompareOptions extends AbortOptions {
 const maxDepth = 64
 
 /** Returns true if the hash proves that a block is a leaf with exactly these bytes, and without a mode or time. */
-async function isLeafOf (cid: CID, bytes: Uint8Array): Promise<boolean> {
+export async function isLeafOf (cid: CID, bytes: Uint8Array): Promise<boolean> {
   if (cid.code === raw.code) return await matchesCid(cid, bytes)
   return cid.code === dagPb.code
     && (await matchesCid(cid, encodeFile(bytes)) || await matchesCid(cid, encodeFile(bytes, 'raw')))
 }
 
 /** Opens a local file for a comparison. Every failure is a FileError. */
-async function openLocal (path: string) {
+export async function openLocal (path: string) {
   const failed = (cause: unknown): never => {
     throw fileError('read', path, cause)
   }

@@ -1,6 +1,6 @@
 /** Creates one file, symlink or folder of a download at a given path. */
-import { lstatSync, renameSync } from 'node:fs'
-import { chmod, lstat, lutimes, mkdir, readdir, rm } from 'node:fs/promises'
+import { chmodSync, lstatSync, lutimesSync, renameSync } from 'node:fs'
+import { chmod, lstat, mkdir, readdir, rm } from 'node:fs/promises'
 import { basename, dirname, resolve, sep } from 'node:path'
 import { nameOfBytes } from '../../../src/base/encoding/file-names.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
@@ -52,21 +52,21 @@ export async function dropsFinalDot (folder: string): Promise<boolean> {
  * Applies the stored mode and mtime. The mode ignores the umask. Unlike kubo, this drops the setuid and setgid bits,
  * which would let a downloaded program run with the rights of the user who downloaded it.
  */
-export async function restoreMetadata (path: string, { mode, mtime }: FileMetadata): Promise<void> {
+export function restoreMetadata (path: string, { mode, mtime }: FileMetadata): void {
   try {
     // Pass the time as a string, because Node.js replaces a negative number (before 1970) with the current time.
-    if (mtime !== undefined) await lutimes(onDisk(path), String(mtime), String(mtime))
+    if (mtime !== undefined) lutimesSync(onDisk(path), String(mtime), String(mtime))
   } finally {
-    if (mode !== undefined) await changeMode(path, mode & 0o1777)
+    if (mode !== undefined) changeMode(path, mode & 0o1777)
   }
 }
 
 /** A folder keeps its setgid bit, which decides the group of new entries. On Windows, this sets the read-only flag. */
-async function changeMode (path: string, mode: number): Promise<void> {
-  const stats = await lstat(onDisk(path), { bigint: true })
+function changeMode (path: string, mode: number): void {
+  const stats = lstatSync(onDisk(path), { bigint: true })
   if (stats.isSymbolicLink() || (process.platform !== 'win32' && lacksModes(path, stats))) return
   const wanted = mode | (stats.isDirectory() ? Number(stats.mode) & 0o2000 : 0)
-  if ((Number(stats.mode) & 0o7777) !== wanted) await chmod(onDisk(path), wanted)
+  if ((Number(stats.mode) & 0o7777) !== wanted) chmodSync(onDisk(path), wanted)
 }
 
 /** Gives a complete file or symlink its final name. Throws EEXIST if that name is taken. */
@@ -102,7 +102,7 @@ export async function makeFolder ({ path, existing }: Slot, { mode }: FileMetada
     // Reject a symlink, which would redirect the files to another folder.
     if (!(await lstat(onDisk(path))).isDirectory()) throw error
     // If the mode cannot be changed, `restoreMetadata` reports that later.
-    if (mode !== undefined) await changeMode(path, writable | mode & 0o1000).catch(() => {})
+    if (mode !== undefined) await Promise.try(changeMode, path, writable | mode & 0o1000).catch(() => {})
     return await namesIn(path)
   }
 }

@@ -1,7 +1,7 @@
 /** Records in the base of a folder what `get` has written there, or has found equal. */
 import { CID } from 'multiformats/cid'
 import { renameSync } from 'node:fs'
-import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { basename, dirname, join, resolve, sep } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import { type Decryption } from '../../../src/content/encryption/cipher.ts'
 import { isWithin } from '../../../src/content/ipfs/dag/path-below.ts'
@@ -30,7 +30,7 @@ import { modeAt } from '../disk/modes.ts'
 import { digestAt, isSameFile } from '../disk/same-file.ts'
 import { ownRecipients } from '../record/own-recipients.ts'
 import { RecordStore, type SaveOptions } from '../record/store.ts'
-import { type LocalEntry, requireUnchanged } from './local-entry.ts'
+import { type LocalEntry, pathInside, requireUnchanged } from './local-entry.ts'
 import { movedPaths } from './moved-paths.ts'
 import type { Recorded } from './stored-copies.ts'
 
@@ -85,6 +85,7 @@ export class DownloadBase {
   readonly #wasReplaced: ReturnType<typeof replacementsIn>
   readonly #modes = new Map<string, AgreedModes>()
   #moved: ReadonlySet<string> = new Set()
+  #paths: ReadonlyMap<string | undefined, string> | undefined
 
   /**
    * Opens the base of the file or folder at `path`, whose parent must exist. Returns undefined unless the target is
@@ -177,6 +178,24 @@ export class DownloadBase {
 
   addFile (path: string, cid: string, digest: string | undefined): void {
     this.#set(path, { isFolder: false, cid, digest })
+  }
+
+  /** Records a file that the download has written and flushed. */
+  addFlushed (path: string, cid: string, digest: string): void {
+    this.addFile(path, cid, digest)
+    this.#store.flushed.add(this.#relative(path))
+  }
+
+  /** Returns the path of a local file that had this CID when it was recorded. */
+  pathWith (cid: string): string | undefined {
+    this.#paths ??= new Map(Array.from(this.#store.record.base, ([path, entry]) => [entry.cid, path]))
+    const path = this.#paths.get(cid)
+    return path === undefined ? undefined : join(this.#root, path)
+  }
+
+  /** Returns true if the base has this CID for a local path. */
+  hasCid (path: string, cid: string): boolean {
+    return this.#trustedEntry(path)?.cid === cid
   }
 
   /** Returns the stored mode, or undefined if the folder merges and the local entry keeps its own. A folder has no `cid`. */
@@ -287,7 +306,7 @@ export class DownloadBase {
   }
 
   #relative (path: string): string {
-    return relative(this.#root, path).replaceAll(sep, '/')
+    return pathInside(this.#root, path).replaceAll(sep, '/')
   }
 
   #set (path: string, entry: BaseEntry): void {

@@ -1,23 +1,27 @@
 /** Downloads the file or directory tree of a CID to disk. */
-import { existsSync } from 'node:fs'
-import { lstat, rm } from 'node:fs/promises'
+import { existsSync, rmSync } from 'node:fs'
+import { lstat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { ContentOptions, DirectoryEntry, RemoteNode } from '../../../src/api/client/content.ts'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
+import { GroupCommit } from '../../../src/base/async/group-commit.ts'
 import { abortWith } from '../../../src/base/async/signals.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
+import { nextTurn } from '../../../src/base/async/turns.ts'
 import { isWindowsFolderMode } from '../../../src/content/ipfs/dag/folder-mode.ts'
 import { pathBelow } from '../../../src/content/ipfs/dag/path-below.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
 import { isRecordFolder } from '../../../src/features/folders/record-folder.ts'
-import { type ContentSource, whileReading } from '../../client/content-source.ts'
 import { codeOf } from '../../system/files.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { Decrypt } from '../disk/encryption.ts'
-import { digesting, onDisk, reasonOf } from '../disk/files.ts'
+import { onDisk, reasonOf } from '../disk/files.ts'
+import { flushContents } from '../disk/flush.ts'
 import { partialPathIn } from '../disk/partial.ts'
 import { digestOfLink, isSameFile } from '../disk/same-file.ts'
 import { isDiskFailure, makeFolder, moveTo, namesIn, restoreMetadata, type Slot } from './create.ts'
 import type { DownloadBase } from './download-base.ts'
+import { concurrentFiles, EntryReader, type ReadNode } from './entry-reader.ts'
 import type { Deviation, Entry } from './entry.ts'
 import { localEntryAt } from './local-entry.ts'
 import { failureText, LocalFolder, type Placed } from './local-folder.ts'
@@ -25,7 +29,6 @@ import { modeOf, writePartialFile, writePartialLink } from './partial-file.ts'
 import { KeyCheck } from './undecryptable.ts'
 import type { Updater } from './updater.ts'
 
-const concurrentFiles = 8
 /** The errors while writing a file that concern only that file. FAT32 reports EFBIG at 4 GiB. */
 const fileFailures: ReadonlySet<string | undefined> = new Set(['ENAMETOOLONG', 'EFBIG'])
 
@@ -35,12 +38,12 @@ type UpdateSteps = Omit<Updater, 'deviations' | 'extras'>
 /** The updater of a plain `get`. It downloads every entry. */
 const plainSteps: UpdateSteps = {
   existing: 'replace',
-  isDurable: false,
   compare: async (entry) => entry,
   openFolder: async (_entry, _stored, create) => await create(),
   attempt: async (_entry, step) => await step(),
   commit: async (_entry, _partial, add) => await add(),
-  counted: (content) => content,
+  onBytes: () => {},
+  keepsEqual: async () => false,
   sync: async () => {},
   needsMetadata: () => true,
   requireRealFolder: () => {}
@@ -49,6 +52,8 @@ const plainSteps: UpdateSteps = {
 export interface DownloadOptions extends ContentOptions {
   readonly signal: AbortSignal
   readonly decrypt?: Decrypt | undefined
+  /** True if the stored bytes differ from those of the files that are written. @default false */
+  readonly isEncrypted?: boolean
   /** Request the entries by path, not by CID. @default false */
   readonly byPath?: boolean
   /** The stored name of the root. If it is given, the root is saved in the folder at `path`, like any other entry. */
@@ -63,11 +68,12 @@ export interface DownloadOptions extends ContentOptions {
   readonly platform?: NodeJS.Platform
 }
 
-type NodeOf<Kind> = Extract<RemoteNode, { readonly kind: Kind }>
+type Reader = Pick<EntryReader, 'source' | 'read'>
+type NodeOf<Kind> = Extract<ReadNode, { readonly kind: Kind }>
 const shown = ({ relative, name }: Entry): string => relative || name
 
 class Download {
-  readonly #from: Pick<ContentSource, 'node'>
+  readonly #reader: Reader
   readonly #options: DownloadOptions
   readonly #updater: UpdateSteps
   readonly #platform: NodeJS.Platform
@@ -79,9 +85,11 @@ class Download {
   > = []
   readonly #deviations: Deviation[] = []
   readonly #key = new KeyCheck()
+  /** Flushes the files that are complete at about the same time together, which the disk does much faster. */
+  readonly #flushes = new GroupCommit<string>(flushContents, { gather: nextTurn })
 
-  constructor (from: Pick<ContentSource, 'node'>, options: DownloadOptions) {
-    this.#from = from
+  constructor (reader: Reader, options: DownloadOptions) {
+    this.#reader = reader
     this.#options = options
     this.#updater = options.updater ?? plainSteps
     this.#platform = options.platform ?? process.platform
@@ -95,7 +103,7 @@ class Download {
     // only by the peer's own timeout.
     const unread = new AbortController()
     abortWith(unread, signal)
-    const root = await this.#from.node(source, { signal: unread.signal, timeout })
+    const root = await this.#reader.source.node(source, { signal: unread.signal, timeout })
     const folder = await this.#folderOfRoot(root, path)
     const entry = {
       name: name ?? '',
@@ -120,7 +128,7 @@ class Download {
     // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
     // children before parents, because a parent's mode may deny access to them.
     for (const [each, at, metadata, received] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
-      if (this.#updater.needsMetadata(at, metadata)) await this.#restore(each, at, metadata, at)
+      if (this.#updater.needsMetadata(at, metadata)) this.#restore(each, at, metadata, at)
       this.#options.base?.addMode(at, received)
     }
     return this.#deviations
@@ -155,10 +163,6 @@ class Download {
     }
   }
 
-  async #open ({ source }: Entry, signal = this.#failed.signal): Promise<RemoteNode> {
-    return await this.#from.node(source, { signal, timeout: 0 })
-  }
-
   /**
    * Downloads one entry. An entry that is listed as a file may be a subdirectory that the peer could not read in time.
    * In that case, this method downloads its children too.
@@ -168,9 +172,12 @@ class Download {
     try {
       const entry = await this.#updater.compare(listed)
       if (entry === undefined) return this.#key.accept()
-      await whileReading(this.#failed.signal, async (signal) => {
-        for await (const child of this.#write(await this.#open(entry, signal), entry)) await this.#fetch(child)
-      })
+      const children = await this.#reader.read(
+        { ...entry, similar: this.#similarTo(entry) },
+        this.#failed.signal,
+        async (node) => await toArray(this.#write(node, entry))
+      )
+      for (const child of children) await this.#fetch(child)
     } catch (error) {
       if (listed.relative === '') throw error
       const { message: reason } = this.#key.tolerate(error)
@@ -178,8 +185,13 @@ class Download {
     }
   }
 
+  /** Returns the local file that an update replaces, or else the one that someone has moved to this path. */
+  #similarTo ({ replaces, cid }: Entry): string | undefined {
+    return this.#options.isEncrypted === true ? undefined : replaces?.path ?? this.#options.base?.pathWith(cid)
+  }
+
   /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
-  async *#write (node: RemoteNode, entry: Entry): AsyncGenerator<Entry> {
+  async *#write (node: ReadNode, entry: Entry): AsyncGenerator<Entry> {
     if (node.kind === 'symlink') this.#links.push([entry, node])
     else if (node.kind === 'directory') yield* this.#writeFolder(node, entry)
     else await this.#updater.attempt(entry, async () => await this.#writeFile(node, entry))
@@ -210,7 +222,7 @@ class Download {
     base?.addFolder(placed.slot.path)
     const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
     const repetitions = new Map<string, number>()
-    for (const { name, cid, type } of listed) {
+    for (const { name, cid, type, size } of listed) {
       this.#failed.signal.throwIfAborted()
       const repetition = repetitions.get(name) ?? 0
       repetitions.set(name, repetition + 1)
@@ -227,10 +239,13 @@ class Download {
         source,
         relative: pathBelow(entry.relative, name),
         folder,
-        hasWindowsModes
+        hasWindowsModes,
+        size: type === 'symlink' ? undefined : Number(size)
       }
-      if (type === 'directory') yield* this.#write(await this.#open(child), child)
-      else yield child
+      if (type !== 'directory') yield child
+      else {
+        yield* this.#write(await this.#reader.source.node(source, { signal: this.#failed.signal, timeout: 0 }), child)
+      }
     }
     await listing
     this.#folders.push([shown(entry), placed.slot.path, metadata, received])
@@ -238,20 +253,24 @@ class Download {
 
   async #writeFile (node: NodeOf<'file'>, entry: Entry): Promise<void> {
     const [{ signal }, { decrypt, base }] = [this.#failed, this.#options]
-    let digest: string | undefined
-    const plain = this.#updater.counted(decrypt?.(node.content, entry.relative || 'the file') ?? node.content)
-    const content = base === undefined ? plain : digesting(plain, (result) => digest = result)
+    let digest = ''
     const stored = base === undefined || entry.hasWindowsModes
       ? node.mode
       : base.modeFor(entry.replaces, node.mode, entry.cid)
-    const modes = { ...entry, stored, replaces: entry.replaces }
+    const modes = { stored, hasWindowsModes: entry.hasWindowsModes, replaces: entry.replaces }
     try {
       const path = await this.#writeAtomically(entry, { mode: modeOf(modes), mtime: node.mtime }, async (partial) => {
-        await writePartialFile(partial, content, { ...modes, flush: this.#updater.isDurable, signal })
+        digest = await writePartialFile(partial, node.content, {
+          ...modes,
+          signal,
+          decrypt: decrypt && ((content) => decrypt(content, entry.relative || 'the file')),
+          onBytes: this.#updater.onBytes
+        })
+        return !await this.#updater.keepsEqual(entry, digest, node)
       })
       this.#key.accept()
       if (path === undefined) return
-      base?.addFile(path, entry.cid, digest)
+      base?.addFlushed(path, entry.cid, digest)
       if (!entry.hasWindowsModes) base?.addMode(path, stored)
     } catch (error) {
       if (!fileFailures.has(codeOf(error))) throw error
@@ -264,7 +283,7 @@ class Download {
       const path = await this.#writeAtomically(
         entry,
         { mtime },
-        async (partial) => await writePartialLink(partial, target)
+        async (partial) => await writePartialLink(partial, target).then(() => true)
       )
       if (path !== undefined) this.#options.base?.addFile(path, entry.cid, digestOfLink(target))
     } catch (error) {
@@ -274,25 +293,25 @@ class Download {
   }
 
   /**
-   * Creates a file or symlink under a temporary name and then renames it, so that a partial file is never visible.
-   * Returns its path, or undefined if it is left out.
+   * Creates a file or symlink under a temporary name, flushes it, and then renames it, so that not even a power loss
+   * leaves a partial file. `make` returns false if it is not needed. Returns its path, or undefined if it is left out.
    */
   async #writeAtomically (
     entry: Entry,
     metadata: FileMetadata,
-    make: (partial: string) => Promise<void>
+    make: (partial: string) => Promise<boolean>
   ): Promise<string | undefined> {
     const partial = partialPathIn(entry.folder.path)
     const add = async (): Promise<string | undefined> =>
       (await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform)))?.slot.path
     this.#updater.requireRealFolder(entry.folder.path)
     try {
-      await make(partial)
-      if (await this.#keepsExisting(entry, partial)) return undefined
-      await this.#restore(shown(entry), partial, metadata, entry.folder.path)
+      if (!await make(partial) || await this.#keepsExisting(entry, partial)) return undefined
+      this.#restore(shown(entry), partial, metadata, entry.folder.path)
+      await this.#flushes.add([partial])
       return await this.#updater.commit(entry, partial, add)
     } finally {
-      await rm(onDisk(partial), { force: true })
+      rmSync(onDisk(partial), { force: true })
     }
   }
 
@@ -327,11 +346,11 @@ class Download {
   }
 
   /** Applies the mode and mtime to `path`, which is `folder` or an entry of it. */
-  async #restore (entry: string, path: string, metadata: FileMetadata, folder: string): Promise<void> {
+  #restore (entry: string, path: string, metadata: FileMetadata, folder: string): void {
     if ((metadata.mode ?? metadata.mtime) === undefined) return
     try {
       this.#updater.requireRealFolder(folder)
-      await restoreMetadata(path, metadata)
+      restoreMetadata(path, metadata)
     } catch (error) {
       this.#deviations.push({ kind: 'metadata', entry, reason: reasonOf(error) })
     }
@@ -343,8 +362,8 @@ class Download {
  * download continues. Returns those entries.
  */
 export const download = async (
-  from: Pick<ContentSource, 'node'>,
+  reader: Reader,
   target: string,
   path: string,
   options: DownloadOptions
-): Promise<readonly Deviation[]> => await new Download(from, options).run(target, path)
+): Promise<readonly Deviation[]> => await new Download(reader, options).run(target, path)

@@ -17,6 +17,10 @@ export interface Entry extends EntryName, StoredEntry {
   readonly hasWindowsModes: boolean
   /** The local file or link that an update replaces. */
   readonly replaces?: LocalEntry | undefined
+  /** The digest of that file, if it has not been compared with the stored one, which may therefore have the same bytes. */
+  readonly replacedDigest?: string | undefined
+  /** The size of the file according to the listing of its folder. */
+  readonly size?: number | undefined
 }
 
 /** An entry that was not saved as it is stored. */

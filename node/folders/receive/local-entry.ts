@@ -43,10 +43,16 @@ export function requireUnchanged ({ path, stats: before }: LocalEntry): void {
   if (!isSame) throw new LocalChangeError('it changed during the update')
 }
 
+/** Like `relative` from `node:path`, but fast for a path that was joined to `root`. */
+export const pathInside = (root: string, path: string): string =>
+  path.startsWith(root + sep) && !path.includes(`${sep}.`, root.length)
+    ? path.slice(root.length + 1)
+    : relative(root, path)
+
 /** Throws LocalChangeError if `folder`, or one of its parents below `root`, is no longer a real folder. */
 export function requireRealFolders (root: string, folder: string): void {
   let path = root
-  for (const name of relative(root, folder).split(sep)) {
+  for (const name of pathInside(root, folder).split(sep)) {
     if (name === '' || name === '..') return
     path = join(path, name)
     if (localEntryAt(path)?.stats.isDirectory() !== true) {

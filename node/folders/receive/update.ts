@@ -1,7 +1,9 @@
 /** `get --update`, which brings an existing file or folder to the state of the stored content. */
+import { CID } from 'multiformats/cid'
 import { renameSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { toArray } from '../../../src/base/async/to-array.ts'
+import { formatCid } from '../../../src/base/encoding/cid-text.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Decryption } from '../../../src/content/encryption/cipher.ts'
 import { peek } from '../../client/content-source.ts'
@@ -17,10 +19,12 @@ import { interruptedDownloads } from '../disk/partial.ts'
 import { recordsInside } from '../record/places.ts'
 import { RecordStore } from '../record/store.ts'
 import { Trash } from '../record/trash.ts'
+import { cacheFolder, FileCache, stampOf } from '../send/file-cache.ts'
 import { namesIn, requireOutsideRecords } from './create.ts'
-import { decide } from './decide.ts'
+import { decide, type DecisionRules } from './decide.ts'
 import { DownloadBase, isCopyOf, realDestination } from './download-base.ts'
 import { download } from './download.ts'
+import { EntryReader } from './entry-reader.ts'
 import type { Deviation } from './entry.ts'
 import { localEntryAt } from './local-entry.ts'
 import { StoredCopies } from './stored-copies.ts'
@@ -136,23 +140,50 @@ export async function updateInPlace (
   events: Pick<UpdaterOptions, 'onOutcome' | 'onBytes'>
 ): Promise<UpdateResult> {
   const [{ signal }, decrypt, byPath] = [context, decryption?.decrypt, target.reader !== undefined]
-  const copies = new StoredCopies(context, target, decrypt)
+  const reader = new EntryReader(context, target)
+  const copies = new StoredCopies(context, target, reader, decrypt)
   const trash = await trashOf(context, target.pin?.name, path)
   // A folder that has stopped merging can still have a trash.
   if (!isDryRun) await (trash ?? new Trash(path)).purge(emptyTrash)
   if (emptyTrash && !isDryRun) note(context, 'The trash of this folder was emptied.')
   const base = await DownloadBase.open(context, target, path, { decryption, isDryRun })
+  const cache = new FileCache(
+    isDryRun ? undefined : await cacheFolder(context.environment),
+    `update:${realDestination(path)}`,
+    {
+      isDecrypted: decryption !== undefined
+    }
+  )
+  await cache.load()
+  const rules: DecisionRules = {
+    mayOverwrite: overwrite,
+    isDryRun,
+    base,
+    wasEqual: ({ path: file, stats }, { relative, cid }) => {
+      const known = cache.lookUp({ path: file, relative, kind: 'file' }, stampOf(stats))
+      return known !== undefined && formatCid(known.cid) === cid
+    }
+  }
   const updater = new Updater(path, {
     ...events,
     isDryRun,
     base,
     trash,
-    decide: async (local, entry) => await decide(copies, local, entry, overwrite, base)
+    decide: async (local, entry) => await decide(copies, local, entry, rules),
+    onUnchanged: (_, { relative, cid }) => cache.replace(relative, { cid: CID.parse(cid), size: 0 })
   })
   try {
-    const options = { signal, timeout, decrypt: decrypt ?? inspect, byPath, updater, base }
+    const options = {
+      signal,
+      timeout,
+      decrypt: decrypt ?? inspect,
+      isEncrypted: decrypt !== undefined,
+      byPath,
+      updater,
+      base
+    }
     const deviations = [
-      ...await download(targetSource(context, target), target.path, path, options),
+      ...await download(reader, target.path, path, options),
       ...updater.deviations
     ]
     const renamed = new Set(deviations.flatMap((each) => each.kind === 'renamed' ? [join(each.path)] : []))
@@ -165,5 +196,6 @@ export async function updateInPlace (
     return { deviations, removed, own, trash }
   } finally {
     await base?.save()
+    await cache.save()
   }
 }

@@ -42,6 +42,8 @@ export interface UpdaterOptions {
   /** Receives each file and link, and each folder that is kept, gets another mode, or is new and empty. */
   readonly onOutcome: (outcome: Outcome, relative: string, isFolder: boolean) => Promise<void>
   readonly onBytes: (bytes: number) => void
+  /** Receives each file or link that has the stored content and attributes. */
+  readonly onUnchanged: (local: LocalEntry, entry: StoredEntry) => void
 }
 
 type OpenFolder = Placed<readonly string[]> | undefined
@@ -49,8 +51,6 @@ type OpenFolder = Placed<readonly string[]> | undefined
 export class Updater {
   /** How to treat the existing entries. With `reuse`, only `commit` replaces one, after `compare` has allowed it. */
   readonly existing: Slot['existing'] = 'reuse'
-  /** True if each file is flushed to disk before it gets its name. */
-  readonly isDurable: boolean = true
   readonly deviations: Deviation[] = []
   /** The local entries that the stored folders do not have. */
   readonly extras: Array<{ readonly path: string, readonly relative: string }> = []
@@ -75,7 +75,13 @@ export class Updater {
       if (decision?.action === 'keep') await this.#keep(entry, decision.reason, decision.needsOverwrite)
       else if (local !== undefined && decision?.action === 'none') await this.#adjust(entry, local, decision.metadata)
       else if (this.#options.isDryRun) await this.#report(local === undefined ? 'added' : 'replaced', entry)
-      else return { ...entry, replaces: local }
+      else {
+        return {
+          ...entry,
+          replaces: local,
+          replacedDigest: decision?.action === 'replace' ? decision.digest : undefined
+        }
+      }
       return undefined
     })
   }
@@ -135,12 +141,15 @@ export class Updater {
     })
   }
 
-  /** Passes the size of each chunk to `onBytes`. */
-  async *counted (content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-    for await (const chunk of content) {
-      this.#options.onBytes(chunk.length)
-      yield chunk
-    }
+  readonly onBytes = (bytes: number): void => this.#options.onBytes(bytes)
+
+  /** Returns true if a downloaded file has the bytes of the one that it would replace, which then stays. */
+  async keepsEqual (entry: Entry, digest: string, metadata: FileMetadata): Promise<boolean> {
+    if (entry.replaces === undefined || entry.replacedDigest !== digest) return false
+    requireUnchanged(entry.replaces)
+    this.#options.base?.addFile(entry.replaces.path, entry.cid, digest)
+    await this.#adjust(entry, entry.replaces, metadata)
+    return true
   }
 
   /** Makes the new names durable. */
@@ -195,11 +204,12 @@ export class Updater {
     const metadata = { mode: base === undefined ? stored : base.modeFor(local, stored, entry.cid), mtime }
     if (hasMetadata(local, metadata)) {
       base?.addMode(local.path, metadata.mode)
+      this.#options.onUnchanged(local, entry)
       return await this.#report('unchanged', entry)
     }
     this.requireRealFolder(entry.folder.path)
     try {
-      if (!this.#options.isDryRun) await restoreMetadata(local.path, metadata)
+      if (!this.#options.isDryRun) restoreMetadata(local.path, metadata)
     } catch (error) {
       this.deviations.push({ kind: 'metadata', entry: entry.relative, reason: reasonOf(error) })
       return

@@ -48,6 +48,8 @@ async function write (path: string, text: string): Promise<void> {
 }
 
 export class RecordStore {
+  /** The paths of the files that a download has flushed since the last save, before it gave them their names. */
+  readonly flushed = new Set<string>()
   readonly #context: Context
   readonly #key: RecordKey
   readonly #root: string
@@ -121,7 +123,8 @@ export class RecordStore {
         result?.set(path, { ...entry, ...stamped })
       }
     }
-    await flushEntries(added.map((path) => join(root, path)))
+    const { named = [], others = [] } = Object.groupBy(added, (path) => this.flushed.delete(path) ? 'named' : 'others')
+    await flushEntries(others.map((path) => join(root, path)), named.map((path) => join(root, path)))
     return result ?? old
   }
 

@@ -187,7 +187,7 @@ export class FileCache {
   /** Stores another CID for a file that was looked up, and that has since been found to have that content. */
   replace (relative: string, linked: Linked): void {
     const key = this.#keys.get(relative)
-    if (key === undefined) return
+    if (key === undefined || this.#current.get(key)?.cid.equals(linked.cid) === true) return
     this.#current.set(key, linked)
     this.#isChanged = true
   }

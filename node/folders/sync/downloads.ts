@@ -1,7 +1,6 @@
 /** Downloads the files of a sync. They get their paths in batches, each of which the record announces first. */
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { RemoteNode } from '../../../src/api/client/content.ts'
 import { mapConcurrently } from '../../../src/base/async/concurrently.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { errorCodeOf } from '../../../src/base/error-codes.ts'
@@ -13,22 +12,21 @@ import type { Incoming } from '../../../src/features/folders/types.ts'
 import { whileReading } from '../../client/content-source.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { storedPath, versionPin } from '../../client/named-pins.ts'
-import { targetSource } from '../../client/target-source.ts'
 import { nameReader, usesUploadToken } from '../../client/upload-token.ts'
 import type { Decrypt } from '../disk/encryption.ts'
-import { digesting, onDisk } from '../disk/files.ts'
-import { flushEntries } from '../disk/flush.ts'
+import { onDisk } from '../disk/files.ts'
+import { flushContents } from '../disk/flush.ts'
 import { modeAt } from '../disk/modes.ts'
 import { partialPathIn } from '../disk/partial.ts'
 import { digestOfLink } from '../disk/same-file.ts'
 import { restoreMetadata } from '../receive/create.ts'
+import { concurrentFiles, EntryReader, type ReadNode } from '../receive/entry-reader.ts'
 import { LocalChangeError, type LocalEntry } from '../receive/local-entry.ts'
 import { modeOf, writePartialFile, writePartialLink } from '../receive/partial-file.ts'
 import { decryptionFailureOf } from '../receive/undecryptable.ts'
 import { requireNotInUse } from './busy-files.ts'
 import type { LocalChanges } from './local-changes.ts'
 
-const concurrentFiles = 8
 /** The time in ms after which the downloaded files get their paths. An interruption loses at most this much work. */
 const batchTime = 10_000
 
@@ -65,22 +63,15 @@ export async function downloadFiles (
   if (downloads.length === 0) return []
   const pin = versionPin(version)
   const reader = await usesUploadToken(context, version.name) ? nameReader(context.client, pin) : undefined
-  const source = targetSource(context, { pin, reader })
+  const source = new EntryReader(context, { pin, reader, path: storedPath(pin) })
   const total = downloads.reduce((sum, { node }) => sum + (node instanceof StoredNode ? node.size : 0), 0)
   const bar = context.progress?.(total, 'receiving')
   const [partials, running, done] = [new Set<string>(), new Set<Promise<unknown>>(), [] as Download[]]
   let received = 0
 
-  async function* counted (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of content) {
-      bar?.update(received += chunk.length)
-      yield chunk
-    }
-  }
-
   /** Returns the digest and the modes for the base. A disk without modes or times still gets the content. */
   async function write (
-    node: RemoteNode,
+    node: ReadNode,
     { path, storedAt }: Download,
     { partial, replaces }: Pick<Fetched, 'partial' | 'replaces'>,
     signal: AbortSignal
@@ -94,13 +85,17 @@ export async function downloadFiles (
     let digest = node.kind === 'symlink' ? digestOfLink(node.target) : undefined
     if (node.kind === 'symlink') await writePartialLink(partial, node.target)
     else {
-      const content = digesting(
-        decrypt?.(counted(node.content), path) ?? counted(node.content),
-        (result) => digest = result
-      )
-      await writePartialFile(partial, content, { ...modes, flush: false, signal })
+      digest = await writePartialFile(partial, node.content, {
+        ...modes,
+        signal,
+        decrypt: decrypt && ((content) => decrypt(content, path)),
+        onBytes: (bytes) => bar?.update(received += bytes)
+      })
     }
-    await restoreMetadata(partial, { mode: node.kind === 'file' ? modeOf(modes) : undefined, mtime: node.mtime }).catch(
+    await Promise.try(restoreMetadata, partial, {
+      mode: node.kind === 'file' ? modeOf(modes) : undefined,
+      mtime: node.mtime
+    }).catch(
       () => {}
     )
     return { digest, ...kept ?? (node.mode === undefined ? {} : agreedModes(modeAt(partial), node.mode)) }
@@ -117,19 +112,25 @@ export async function downloadFiles (
       if (replaces === undefined) await changes.requireAllowed(path)
       else requireNotInUse(replaces.path)
       partials.add(partial)
-      const written = await whileReading(ended, async (signal) => {
-        const node = await source.node(reader === undefined ? cid ?? '' : `${storedPath(pin)}/${storedAt}`, {
-          signal,
-          timeout: 0
-        })
-        return await write(node, download, { partial, replaces }, signal)
-      }).catch(rethrow)
+      const wanted = {
+        cid: cid ?? '',
+        source: reader === undefined ? cid ?? '' : `${storedPath(pin)}/${storedAt}`,
+        relative: storedAt,
+        size: download.node instanceof StoredNode ? download.node.size : undefined,
+        similar: decrypt === undefined ? replaces?.path : undefined
+      }
+      const written = await source.read(
+        wanted,
+        ended,
+        async (node) => await write(node, download, { partial, replaces }, ended)
+      )
+        .catch(rethrow)
       return { download, partial, replaces, entry: { path, isFolder: false, cid, ...written } }
     })
 
   async function commit (batch: readonly Fetched[]): Promise<void> {
     if (batch.length === 0) return
-    await flushEntries(batch.map(({ partial }) => partial))
+    await flushContents(batch.map(({ partial }) => partial))
     await changes.save(batch.map(({ entry }) => entry))
     for (const { download, partial, entry, replaces } of batch) {
       const hasBytes = replaces !== undefined && changes.base.get(entry.path)?.digest === entry.digest

@@ -138,7 +138,7 @@ export class LocalChanges {
   /** Gives an entry a stored mode, as far as its disk allows that. Returns the modes for the base, or none without one. */
   async giveMode (location: string, stored: number | undefined, isFolder = false): Promise<AgreedModes> {
     if (stored === undefined) return {}
-    await restoreMetadata(location, { mode: stored | (isFolder ? 0o700 : 0) }).catch(() => {})
+    await Promise.try(restoreMetadata, location, { mode: stored | (isFolder ? 0o700 : 0) }).catch(() => {})
     return agreedModes(modeAt(location), stored)
   }
 
@@ -164,7 +164,7 @@ export class LocalChanges {
     }) === true
   }
 
-  /** Gives a complete file or link its path. Returns false if that fails. */
+  /** Gives a complete file or link, which is already flushed, its path. Returns false if that fails. */
   async place (source: string, entry: ReceivedEntry, replaces?: LocalEntry): Promise<boolean> {
     const { path } = entry
     return await this.attempt(path, async () => {
@@ -174,6 +174,7 @@ export class LocalChanges {
         await moveTo(source, { path: this.pathOf(path), existing: 'conflict' }, process.platform)
       }
       this.record(entry)
+      this.#components.store.flushed.add(path)
       return true
     }) === true
   }

@@ -9,10 +9,12 @@ import { Semaphore } from '../../base/async/semaphore.ts'
 import { toArray } from '../../base/async/to-array.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { concat } from '../../base/encoding/bytes.ts'
-import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import { formatCid } from '../../base/encoding/cid-text.ts'
 import type { NameVersion } from '../../content/versions/names.ts'
-import { inlineBlock, matchesCid, repeatedLinksOf } from '../../model/blocks/block.ts'
+import { repeatedLinksOf } from '../../model/blocks/block.ts'
+import { maxBlocks } from '../definitions/backup.ts'
 import { nameContentApi } from '../definitions/name-content.ts'
+import { type BatchedGet, batchedGet, blocksIn } from './block-batches.ts'
 import type { JsonClient } from './json-client.ts'
 import { requestOf } from './requests/route-call.ts'
 
@@ -23,46 +25,52 @@ export function blocksByName (
   { client, signal }: AbortOptions & { readonly client: JsonClient },
   { name, cid: version, content }: Pick<NameVersion, 'name' | 'cid' | 'content'>,
   known?: ReadonlyMap<string, Uint8Array>
-): BlockGet {
+): BatchedGet {
   const downloads = new Semaphore(concurrency)
-  const positions = new Map<string, readonly number[]>([[content, []]])
+  const positions = new Map([[content, '']])
   /** The blocks that may have links, and have not been read. */
   const unread = new Set([content])
 
-  async function download (cid: CID, links: readonly number[]): Promise<Uint8Array> {
-    await downloads.acquire()
-    try {
-      const request = requestOf(nameContentApi.nameBlock, { name, version, links: links.join('.') })
-      const bytes = concat(await toArray((await client.requestBytes(...request, { signal })).body))
-      if (await matchesCid(cid, bytes)) return bytes
-      throw new Error(`the server sent another block than ${cid}`)
-    } finally {
-      downloads.release()
+  const linksTo = (cid: CID): string => positions.get(formatCid(cid)) ?? ''
+  const download = batchedGet({
+    many: (cids) => {
+      const json = { links: cids.map(linksTo) }
+      return blocksIn(client.requestBytes(...requestOf(nameContentApi.nameBlocks, { name, version }), { signal, json }))
+    },
+    one: async (cid) => {
+      await downloads.acquire()
+      try {
+        const request = requestOf(nameContentApi.nameBlock, { name, version, links: linksTo(cid) })
+        return concat(await toArray((await client.requestBytes(...request, { signal })).body))
+      } finally {
+        downloads.release()
+      }
     }
-  }
+  })
 
-  async function read (cid: CID): Promise<Uint8Array> {
-    const key = cid.toString()
+  const read: BatchedGet = async (cid, options) => {
+    const key = formatCid(cid)
     const links = positions.get(key)
     if (links === undefined) throw new Error(`the version ${version} has no block ${key}`)
-    const bytes = inlineBlock(cid) ?? known?.get(key) ?? await download(cid, links)
+    const bytes = known?.get(key) ?? await download(cid, options)
     for (const [index, link] of repeatedLinksOf(cid, bytes).entries()) {
-      if (positions.has(link.toString())) continue
-      positions.set(link.toString(), [...links, index])
-      if (link.code === dagPb.code) unread.add(link.toString())
+      const linked = formatCid(link)
+      if (positions.has(linked)) continue
+      positions.set(linked, links === '' ? `${index}` : `${links}.${index}`)
+      if (link.code === dagPb.code) unread.add(linked)
     }
     unread.delete(key)
     return bytes
   }
 
-  return async (cid) => {
+  return async (cid, options) => {
     // The search is needed only if the caller has the CID from elsewhere than from this reader's blocks.
-    const isLocated = (): boolean => positions.has(cid.toString())
+    const isLocated = (): boolean => positions.has(formatCid(cid))
     while (!isLocated() && unread.size > 0) {
-      await forEachConcurrently([...unread], concurrency, async (key) => {
-        if (!isLocated() && unread.has(key)) await read(CID.parse(key))
+      await forEachConcurrently([...unread], maxBlocks, async (key) => {
+        if (!isLocated() && unread.has(key)) await read(CID.parse(key), options)
       })
     }
-    return await read(cid)
+    return await read(cid, options)
   }
 }

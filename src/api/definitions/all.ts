@@ -85,6 +85,7 @@ export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonl
   nameContent: ['publish'],
   nameContentPath: ['publish'],
   nameBlock: ['publish'],
+  nameBlocks: ['publish'],
   nameCheck: ['publish'],
   namePublish: ['publish'],
   nameRemove: ['publish'],

@@ -1,10 +1,13 @@
 /** Routes for the `backup` and `restore` commands. Only servers have these routes. */
-import { boolean, checked, cid, integer, listOf, optional, struct } from '../../base/encoding/json-codec.ts'
+import { boolean, checked, cid, type Codec, integer, listOf, optional, struct } from '../../base/encoding/json-codec.ts'
 import { carType, rawType } from '../http/media-types.ts'
 import { define, whole } from './definition.ts'
 
 /** The maximum number of blocks in one request. */
 export const maxBlocks = 256
+
+export const blockList = <T>(item: Codec<T>): Codec<readonly T[]> =>
+  checked(listOf(item), ({ length }) => length <= maxBlocks, `at most ${maxBlocks} blocks can be requested at once`)
 
 export const backupApi = define({
   pinBlock: {
@@ -26,11 +29,7 @@ export const backupApi = define({
     path: '/pinset/blocks',
     scopes: ['read'],
     body: struct({
-      blocks: checked(
-        listOf(struct({ cid, root: cid.about('the pin that contains the block') })),
-        ({ length }) => length <= maxBlocks,
-        `at most ${maxBlocks} blocks can be requested at once`
-      )
+      blocks: blockList(struct({ cid, root: cid.about('the pin that contains the block') }))
     }),
     maxBody: 2 ** 18,
     doc: {

@@ -9,8 +9,8 @@ import { hasScope, isUploadToken } from '../auth/scopes.ts'
 import { type Grant, uploadQuota } from '../auth/tokens.ts'
 import { accountApi } from '../definitions/account.ts'
 import { badRequest } from '../errors.ts'
+import { clusterNames, requireVersion } from './cluster-names.ts'
 import { handle } from './handle.ts'
-import { clusterNames, requireVersion } from './names.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 type AccountFile = Infer<typeof accountApi.accountFiles.lines>

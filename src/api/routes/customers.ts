@@ -21,8 +21,8 @@ import { accountApi } from '../definitions/account.ts'
 import { customersApi } from '../definitions/customers.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { uploadGrant } from './account.ts'
+import { clusterNames } from './cluster-names.ts'
 import { handle } from './handle.ts'
-import { clusterNames } from './names.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 export interface CustomersHost extends PeerContext {

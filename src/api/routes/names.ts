@@ -1,47 +1,29 @@
 /** Routes that list, publish, download and remove names, which are stable addresses for content that changes. */
-import { CID } from 'multiformats/cid'
 import { bufferUpTo } from '../../base/async/buffer-up-to.ts'
-import { within } from '../../base/async/signals.ts'
 import { nameOfBytes } from '../../base/encoding/file-names.ts'
 import { parseJson } from '../../base/encoding/go/json.ts'
 import { struct } from '../../base/encoding/json-codec.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
-import { segmentsOf } from '../../content/adder/tree.ts'
 import { editFields, maxListBytes } from '../../content/versions/edit-json.ts'
 import { headsOf } from '../../content/versions/history.ts'
-import {
-  HeadsChangedError,
-  nameNotFound,
-  type Names,
-  type NameSource,
-  type NameVersion
-} from '../../content/versions/names.ts'
+import { HeadsChangedError, nameNotFound, type Names, type NameSource } from '../../content/versions/names.ts'
 import { parseName } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
-import { inlineBlock, repeatedLinksOf } from '../../model/blocks/block.ts'
 import { isUploadToken } from '../auth/scopes.ts'
-import { nameContentApi } from '../definitions/name-content.ts'
 import { namesApi } from '../definitions/names.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
-import { rawType } from '../http/media-types.ts'
-import { ApiResponse, errorToJson, failure, json } from '../http/response.ts'
+import { errorToJson, failure, json } from '../http/response.ts'
 import { openUpload, uploadHeaders } from './add.ts'
-import { serveContent } from './content.ts'
+import { clusterNames } from './cluster-names.ts'
 import { handle } from './handle.ts'
 import { nameCheckRoute } from './name-check.ts'
+import { nameContentRoutes } from './name-content.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-/** How long to wait for a block while no bytes of it arrive, in ms. */
-const blockTimeout = 20_000
 const editJson = struct(editFields)
 
 type NamesOf = (context: RouteContext) => Names
-
-export function clusterNames ({ cluster }: RouteContext): Names {
-  if (cluster.names === undefined) throw new ApiError(404, 'this machine does not support names')
-  return cluster.names
-}
 
 /**
  * Parses an upload that edits the content of a name. If the first entry is a file with an empty path, it lists the
@@ -159,75 +141,15 @@ const sharedRoutes = (namesOf: NamesOf): readonly RestRoute[] => [
   )
 ]
 
-interface WantedVersion {
-  readonly name: string
-  /** @default the current version */
-  readonly version?: string | undefined
-}
-
-/** Returns a version of a name that the caller may read. Throws if there is none. */
-export async function requireVersion (context: RouteContext, { name, version }: WantedVersion): Promise<NameVersion> {
-  const state = await clusterNames(context).get(name, { signal: context.request.signal })
-  const found = version === undefined ? state?.current : state?.versions.find(({ cid }) => cid === version)
-  if (found === undefined) throw nameNotFound(name, state && version)
-  return found
-}
-
-/** Serves a block that is reached through links from the content of a version, and therefore belongs to it. */
-async function nameBlock (
-  context: RouteContext,
-  { links, ...wanted }: WantedVersion & { readonly links?: string | undefined }
-): Promise<ApiResponse> {
-  const [{ cluster, clock, request }, version] = [context, await requireVersion(context, wanted)]
-  const block = cluster.block?.bind(cluster)
-  if (block === undefined) throw new ApiError(404, 'this machine cannot serve blocks')
-  const root = CID.parse(version.cid)
-  const read = async (cid: CID): Promise<Uint8Array> =>
-    inlineBlock(cid) ?? await within(
-      clock,
-      blockTimeout,
-      request,
-      async ({ signal }, onBytes) => await block(cid, { signal, onBytes, root, isServed: true })
-    )
-  let cid = CID.parse(version.content)
-  for (const position of links?.split('.') ?? []) {
-    const next = repeatedLinksOf(cid, await read(cid))[Number(position)]
-    if (next === undefined) throw new ApiError(404, `the version has no link ${links}`, { errorCode: 'path_not_found' })
-    cid = next
-  }
-  return new ApiResponse({
-    status: 200,
-    headers: [['Content-Type', rawType], ['X-Content-Type-Options', 'nosniff'], ['Cache-Control', 'no-store']],
-    body: await read(cid)
-  })
-}
-
 /** Creates the name routes of a tab. Its check always passes, because its `publish` checks before it sends content. */
 export const nameRoutesFor = (namesOf: NamesOf): readonly RestRoute[] => [
   ...sharedRoutes(namesOf),
   handle(namesApi.nameCheck, () => {})
 ]
 
-async function nameContent (
-  context: RouteContext,
-  { name, path = '', version }: WantedVersion & { readonly path?: string }
-): Promise<ApiResponse> {
-  const found = await requireVersion(context, { name, version })
-  const query = new URLSearchParams(context.query)
-  // A version that is a single file has no file name. Use the last segment of the published name instead, so that its
-  // extension determines the content type.
-  if (path === '' && !query.has('filename') && !query.has('format')) query.set('filename', name.replace(/^.*\//s, ''))
-  // Build the path from the version's root CID, not from the CID of its content. The root is the CID that is pinned, so
-  // the peer needs it to find the holders.
-  const target = ['/ipfs', found.cid, 'content', ...segmentsOf(path)].join('/')
-  return (await serveContent(target, { ...context, query })).with([['Cache-Control', 'private, no-cache']])
-}
-
 /** The name routes of a server: the routes shared with tabs, and the routes that download content. */
 export const nameRoutes: readonly RestRoute[] = [
   ...sharedRoutes(clusterNames),
   nameCheckRoute(clusterNames),
-  handle(nameContentApi.nameContent, nameContent),
-  handle(nameContentApi.nameContentPath, nameContent),
-  handle(nameContentApi.nameBlock, nameBlock)
+  ...nameContentRoutes
 ]

@@ -155,6 +155,7 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   nameContent: request('GET /names/$NAME/content'),
   nameContentPath: request('GET /names/$NAME/content/a'),
   nameBlock: request('GET /names/$NAME/block?links=0'),
+  nameBlocks: request('POST /names/$NAME/blocks', { links: ['0'] }),
   account: asUser('GET /account'),
   accountFiles: asUser('GET /account/files'),
   accountErase: asUser('POST /account/erase'),

@@ -6,12 +6,13 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { safeFileName } from '../../../../src/content/ipfs/dag/portable-names.ts'
 import { type ContentSource, sourceOf } from '../../../client/content-source.ts'
-import { enclosingPin, storedPath, type Target } from '../../../client/named-pins.ts'
+import { enclosingPin, isEncrypted, storedPath, type Target } from '../../../client/named-pins.ts'
 import { note } from '../../../client/notes.ts'
 import { nameCipherOfPin, splitInside, targetSource } from '../../../client/target-source.ts'
 import { requireOutsideRecords } from '../../../folders/receive/create.ts'
 import { DownloadBase, isCopyOf } from '../../../folders/receive/download-base.ts'
 import { download } from '../../../folders/receive/download.ts'
+import { EntryReader } from '../../../folders/receive/entry-reader.ts'
 import type { Deviation } from '../../../folders/receive/entry.ts'
 import { createNew } from '../../../folders/receive/new-file.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
@@ -175,11 +176,19 @@ removed before the last backup, add --snapshot.`,
     const save = async (to: string): Promise<readonly Deviation[]> => {
       if (isCar) return await (await cars()).saveCar(await openCar(), to, signal).then(() => [])
       const [byPath, { overwrite }] = [target.reader !== undefined, flags]
-      const source = await sourceFor(context, target)
+      const reader = new EntryReader(context, target, await sourceFor(context, target))
       const rootIn = (folder: string): string => name === undefined ? folder : join(folder, name)
       const base = await DownloadBase.open(context, target, rootIn(path), { decryption, temporary: rootIn(to) })
-      const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name, base, overwrite })
-      // This flushes the files, so the folder gets its name only once they would survive a power loss.
+      const found = await download(reader, target.path, to, {
+        signal,
+        timeout,
+        decrypt,
+        isEncrypted: isEncrypted(enclosingPin(target)),
+        byPath,
+        name,
+        base,
+        overwrite
+      })
       await base?.save()
       return found.map((each) => 'path' in each ? { ...each, path: join(path, relative(to, each.path)) } : each)
     }

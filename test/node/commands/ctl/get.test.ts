@@ -22,6 +22,7 @@ import { promisify } from 'node:util'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type * as uploadFiles from '../../../../node/folders/disk/files.ts'
 import { download } from '../../../../node/folders/receive/download.ts'
+import { EntryReader } from '../../../../node/folders/receive/entry-reader.ts'
 import type { RemoteNode } from '../../../../src/api/client/content.ts'
 import { openApiOf } from '../../../../src/api/openapi-document.ts'
 import { bytesOfName } from '../../../../src/base/encoding/file-names.ts'
@@ -240,7 +241,12 @@ async function downloadTree (root: Stored, path: string, name: string, platform:
         })))
       }
   const node = async (cid: string) => await Promise.resolve({ ...nodeOf(JSON.parse(cid) as Stored), cid })
-  return await download({ node }, JSON.stringify(root), path, { signal: new AbortController().signal, name, platform })
+  const read: EntryReader['read'] = async ({ cid }, _, use) => await use(await node(cid))
+  return await download({ source: { node }, read }, JSON.stringify(root), path, {
+    signal: new AbortController().signal,
+    name,
+    platform
+  })
 }
 
 test('on Windows, saves every file of any tree once, inside the target, under a valid name', async () => {

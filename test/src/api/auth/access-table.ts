@@ -80,7 +80,8 @@ export const restTable: readonly Row[] = [
   row(
     [...readers, ...uploaders],
     `
-    GET /names, GET /names/:name, GET /names/:name/content, GET /names/:name/content/:path, GET /names/:name/block
+    GET /names, GET /names/:name, GET /names/:name/content, GET /names/:name/content/:path, GET /names/:name/block,
+    POST /names/:name/blocks
   `
   ),
   // The account of an upload token. The other callers get 400, because they have none.

@@ -167,7 +167,7 @@ it('gives a private file its mode before it has content', async () => {
     seen.push(await vi.waitUntil(() => modesIn(folder)['partial']))
     yield Uint8Array.of(1)
   }
-  const options = { stored: 0o600, hasWindowsModes: false, replaces: undefined, flush: false }
+  const options = { stored: 0o600, hasWindowsModes: false, replaces: undefined, decrypt: undefined, onBytes: () => {} }
   await writePartialFile(join(folder, 'partial'), content(), { ...options, signal: new AbortController().signal })
   expect(seen).toEqual(['600'])
 })
