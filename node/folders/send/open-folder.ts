@@ -1,5 +1,6 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
 import { errorText } from '../../../src/base/component.ts'
+import { chunkerFor } from '../../../src/content/versions/history.ts'
 import { nodeAt } from '../../../src/content/versions/merge/nodes.ts'
 import type { PublishOptions } from '../../../src/content/versions/names.ts'
 import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
@@ -231,7 +232,9 @@ export async function openFolder (
     ...sync
       && syncFields(stored, { scope: scopeHash, keys, isEmpty: source.totals.files === 0, isJob: isUnattended(job) })
   }
+  const isNewAndPrivate = context.isCommand === true && isReadable && state === undefined && !share && !isSite(name)
   const request = {
+    ...isNewAndPrivate && encryption === undefined && { chunker: 'buzhash' as const },
     ...options.version,
     ...jobOptions(job, sync !== undefined),
     ...attributes.options,
@@ -262,7 +265,7 @@ export async function openFolder (
       ...source,
       cache,
       record,
-      attributes: request,
+      attributes: { ...request, chunker: chunkerFor(state, request) },
       nameCipher: encryption?.nameCipher,
       reusable: isFull && !isMerge ? undefined : current,
       excluded,
@@ -277,6 +280,7 @@ export async function openFolder (
       isFull,
       changesRecipients: isChange,
       setsAttributes: (attributes.flags.preserveMode ?? attributes.flags.preserveMtime) !== undefined,
+      comparesTimes: attributes.flags.preserveMtime !== undefined && !attributes.hasDefaultTimes,
       recordedRecipients: options.encryptTo.length === 0 ? encryption?.recipientsHash : undefined,
       ignoreProblems: dryRun ? problems : [],
       confirmed,

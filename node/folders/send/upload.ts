@@ -40,6 +40,7 @@ export function reuseProblem (error: unknown): string | undefined {
   if (errorCodeOf(error) === 'edit_refused') {
     return 'the current version is incomplete, may not be the latest one, or differs too much to be reused'
   }
+  if (errorCodeOf(error) === 'unknown_method') return errorText(error)
   const isUnreadable = error instanceof ApiError && error.code === 500 && readFailures.has(error.errorCode)
   return isUnreadable ? `the current version cannot be reused (${errorText(error)})` : undefined
 }

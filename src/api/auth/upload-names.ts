@@ -112,6 +112,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
           preserveMode,
           preserveMtime,
           merges: options.merges,
+          chunker: options.chunker,
           storesMode: options.storesMode,
           storesMtime: options.storesMtime,
           recipientsHash: options.recipientsHash,

@@ -2,6 +2,7 @@
 import { asText } from '../../base/encoding/go/json.ts'
 import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
 import type { NameKey } from '../../content/encryption/hidden-names.ts'
+import { nameChunkers } from '../../content/versions/names.ts'
 import { unsharedVersionJson, versionJson } from '../../content/versions/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
@@ -114,6 +115,7 @@ export const namesApi = define({
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
       'preserve-mode': flag.about('store the modes of the uploaded entries'),
       'preserve-mtime': flag.about('store the modification times of the uploaded entries'),
+      chunker: optional(choice(nameChunkers)).about('set how this upload and later ones cut files into blocks'),
       'stores-mode': flag.about('set whether later uploads by the commands store modes'),
       'stores-mtime': flag.about('set whether later uploads by the commands and the dashboard store times'),
       ...encryption,

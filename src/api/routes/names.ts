@@ -91,6 +91,7 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         refuseShrink: input['refuse-shrink'],
         preserveMode: input['preserve-mode'],
         preserveMtime: input['preserve-mtime'],
+        chunker: input.chunker,
         storesMode: input['stores-mode'],
         storesMtime: input['stores-mtime'],
         recipientsHash: input['recipients-hash'],

@@ -10,6 +10,7 @@ import { compareBytes, concat } from '../../base/encoding/bytes.ts'
 import { fileContent } from '../ipfs/dag/file-content.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
+import { maxChunkSize } from './chunkers/buzhash.ts'
 import { chunkSizeOf } from './chunkers/chunker.ts'
 import type { Linked } from './directory.ts'
 import { type FileImport, parentOf } from './file-import.ts'
@@ -31,24 +32,29 @@ interface ReusableFile {
 /** The most nodes that are read to find the first leaf. This bounds the work for a malformed DAG. */
 const maxDepth = 16
 
-/** Returns true if a file of `length` bytes starts with a leaf that an import would create too. */
-async function hasDefaultLeaves ({ cid, blockGet, signal }: StoredEntry, length: bigint): Promise<boolean> {
+/** Returns true if a file of `length` bytes starts with a leaf that an import with this chunker may create too. */
+export async function hasOwnLeaves (
+  { cid, blockGet, signal }: StoredEntry,
+  length: bigint,
+  chunker = ''
+): Promise<boolean> {
   let part: { readonly cid: CID, readonly size: bigint } | undefined = { cid, size: length }
   for (let depth = 0; part?.cid.code === dagPb.code; depth++) {
     if (depth === maxDepth) return false
     const node = unixFsNode(part.cid, await blockGet(part.cid, { signal }))
     part = node.kind === 'file' ? node.parts[0] : undefined
   }
-  return part !== undefined && Number(part.size) === Math.min(Number(length), chunkSizeOf('') ?? 0)
+  const [size, least] = [Number(part?.size), Math.min(Number(length), chunkSizeOf(chunker) ?? 0)]
+  return chunker === 'buzhash' ? size >= least && size <= maxChunkSize : size === least
 }
 
 /** Returns undefined if an ordinary import shares the blocks of the stored file anyway, or if none can be shared. */
-async function openReusable (stored: StoredEntry): Promise<ReusableFile | undefined> {
+async function openReusable (stored: StoredEntry, chunker?: string): Promise<ReusableFile | undefined> {
   const { cid, blockGet, signal } = stored
   if (cid.code !== dagPb.code) return undefined
   const block = await blockGet(cid, { signal })
   const node = unixFsNode(cid, block)
-  if (node.kind !== 'file' || node.size === 0n || await hasDefaultLeaves(stored, node.size)) return undefined
+  if (node.kind !== 'file' || node.size === 0n || await hasOwnLeaves(stored, node.size, chunker)) return undefined
   const { size: length, bytes, parts, metadata = {} } = node
   if (parts.length === 0) {
     // A block with both the bytes and attributes cannot become a leaf, because it would keep the old attributes.
@@ -109,9 +115,9 @@ export async function reuseFile (
   content: Chunks,
   attributes: Uint8Array,
   stored: StoredEntry,
-  { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>
+  { put, cidOf, chunker }: Pick<FileImport, 'put' | 'cidOf'> & { readonly chunker?: string | undefined }
 ): Promise<Linked | Chunks> {
-  const reusable = await openReusable(stored).catch(() => undefined)
+  const reusable = await openReusable(stored, chunker).catch(() => undefined)
   if (reusable === undefined) return content
   const different = await unlessEqual(content, stored, reusable.length)
   if (different !== undefined) return different

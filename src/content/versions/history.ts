@@ -1,7 +1,7 @@
 /** Orders the versions of a name, finds its conflicts, and decides what a new version inherits. */
 import { highest, isUnrelated, markOf, reaches } from './ancestry.ts'
 import type {
-  AttributeSettings,
+  NameChunker,
   NameHeads,
   NameSettings,
   NameState,
@@ -73,7 +73,8 @@ export function settingsOf (state: NameHeads | NameState | undefined): NameSetti
   const heads = headsOf(state).map((head) => retentionOf(head, source))
   const largest = (key: Exclude<keyof RetentionSettings, 'allowsThinning'>): number =>
     Math.max(...heads.map((head) => head[key] ?? 0))
-  const newest = (key: keyof AttributeSettings) => versions.find((version) => version[key] !== undefined)?.[key]
+  const newest = <Key extends keyof NameSettings>(key: Key) =>
+    versions.find((version) => version[key] !== undefined)?.[key]
   const isThinned = largest('keepFor') > 0 && heads.every((head) => head.keepFor === 0 || head.allowsThinning === true)
   return {
     keep: largest('keep'),
@@ -81,10 +82,17 @@ export function settingsOf (state: NameHeads | NameState | undefined): NameSetti
     ...source && { keepDaily: largest('keepDaily'), keepMonthly: largest('keepMonthly') },
     ...isThinned && { allowsThinning: true },
     hidden: state.current.hidden,
+    chunker: newest('chunker'),
     storesMode: newest('storesMode'),
     storesMtime: newest('storesMtime')
   }
 }
+
+/** Returns the chunker for the files of an upload. A ciphertext shares no bytes with another one, however it is cut. */
+export const chunkerFor = (
+  state: NameState | undefined,
+  { chunker, recipientsHash }: Pick<NameSettings, 'chunker' | 'recipientsHash'>
+): NameChunker => (recipientsHash === undefined ? chunker ?? settingsOf(state).chunker : undefined) ?? 'size-262144'
 
 /**
  * Returns the fields that make a new version replace all versions in `state`.

@@ -38,10 +38,16 @@ export interface RetentionSettings {
   readonly allowsThinning?: boolean | undefined
 }
 
+/** The ways to cut the files of a name into blocks. With `buzhash`, inserted bytes change only the blocks around them. */
+export const nameChunkers = ['size-262144', 'buzhash'] as const
+export type NameChunker = typeof nameChunkers[number]
+
 /** The settings of a name. A new version inherits any setting that the publish request omits. */
 export interface NameSettings extends RetentionSettings, AttributeSettings {
   /** The names of the dotfiles and dot folders that a shared version may contain. @default ['.well-known'] */
   readonly hidden: readonly string[]
+  /** It is absent until it is first set, and in versions that a server up to 0.7.0 has written. @default 'size-262144' */
+  readonly chunker?: NameChunker | undefined
   /** Present if the files are encrypted. It is the SHA-256 hash, in hex, of the sorted age public keys. */
   readonly recipientsHash?: string | undefined
   /** Present if the file names and the targets of symbolic links are encrypted too. */
@@ -239,6 +245,8 @@ export interface PublishOptions extends AbortOptions {
   readonly preserveMode?: boolean | undefined
   /** Stores the `mtimeNs` of the uploaded entries. This changes their CIDs. @default false */
   readonly preserveMtime?: boolean | undefined
+  /** Sets the chunker for this upload and later ones. Encrypted files always get the fixed size. @default inherited */
+  readonly chunker?: NameChunker | undefined
   /** Changes the name's setting for modes. It does not affect the entries of this request. @default inherited */
   readonly storesMode?: boolean | undefined
   /** Changes the name's setting for times. It does not affect the entries of this request. @default inherited */

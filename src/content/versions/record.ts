@@ -11,7 +11,14 @@ import { isShared } from '../../model/pin/sharing.ts'
 import { writerKey } from '../../model/pin/versions.ts'
 import { type EncryptionMark, markIn } from './encryption-mark.ts'
 import { maxVersions, recordedKeepFor } from './history.ts'
-import type { Ancestry, AttributeSettings, NameVersion, RetentionSettings, VersionRecord } from './names.ts'
+import {
+  type Ancestry,
+  type AttributeSettings,
+  nameChunkers,
+  type NameVersion,
+  type RetentionSettings,
+  type VersionRecord
+} from './names.ts'
 import { isValidName, recordKey, versionPrefix } from './syntax.ts'
 
 /**
@@ -67,6 +74,7 @@ export const encodeRecord = (
     rolledBack,
     added,
     entries,
+    chunker: optional.chunker,
     ...daily !== undefined && { retention: { keepFor, daily, monthly, thins: allowsThinning || undefined } }
   })
 }
@@ -102,10 +110,12 @@ const isNumbers = (value: unknown): value is Ancestry['ancestors'] =>
 /** Returns the fields that releases up to 0.7.0 ignore. An invalid one counts as absent, as in `attributeSettingsIn`. */
 function historyIn (
   fields: Readonly<Record<string, unknown>>
-): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack' | 'added' | 'entries'> {
+): Pick<VersionRecord, 'ancestry' | 'merges' | 'rolledBack' | 'added' | 'entries' | 'chunker'> {
   const { line, ancestors, discarded, since }: Readonly<Record<string, unknown>> = { ...fields['ancestry'] as object }
   const isValid = isText(line) && isNumbers(ancestors) && isNumbers(discarded) && isCount(since)
+  const chunker = nameChunkers.find((each) => each === fields['chunker'])
   return {
+    ...chunker && { chunker },
     ...isValid && { ancestry: { line, ancestors: { ...ancestors }, discarded: { ...discarded }, since } },
     ...fields['merges'] === true && { merges: true },
     ...isCount(fields['rolledBack']) && { rolledBack: fields['rolledBack'] },

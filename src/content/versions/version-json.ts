@@ -1,6 +1,7 @@
 /** The JSON form of a version in the REST API and in RPC replies. */
 import {
   boolean,
+  choice,
   cid,
   type Codec,
   int64,
@@ -11,7 +12,7 @@ import {
   struct,
   text
 } from '../../base/encoding/json-codec.ts'
-import type { NameVersion, UnsharedVersion } from './names.ts'
+import { nameChunkers, type NameVersion, type UnsharedVersion } from './names.ts'
 
 export const nameKeyJson = struct({
   id: text,
@@ -46,6 +47,9 @@ const fields = {
   keepMonthly: optional(integer).about('the number of months whose last version is kept'),
   allowsThinning: optional(boolean).about('true if `keep_for` is the default of a job, and yields at 1,000 versions'),
   hidden: listOf(text),
+  chunker: optional(choice(nameChunkers)).about(
+    'how files are cut into blocks. If it is absent, the newest version that has it applies'
+  ),
   storesMode: optional(boolean).about('true if uploads to the name should store modes'),
   storesMtime: optional(boolean).about('true if uploads to the name should store modification times'),
   recipientsHash: optional(text).about('present if the files are encrypted: the hash of the sorted public keys'),

@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../base/async/concurrently.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { shardsOf } from '../../cluster/pins/shards.ts'
-import { inlineBlock, matchesCid } from '../../model/blocks/block.ts'
+import { blockKey, inlineBlock, matchesCid } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { type BackupFile, type BlockArchive, contentPins, IncompleteFileError, walkArchived } from './archive.ts'
@@ -25,6 +25,9 @@ export interface BackupSource {
 /** The number of missing blocks after which the backup of a file is abandoned. Each missing block costs a timeout. */
 const maxMissing = 8
 
+/** The running batches of each archive, by the keys of their blocks. Files that share a block wait for the same one. */
+const requested = new WeakMap<BlockArchive, Map<string, Promise<void>>>()
+
 async function verifiedBlock (source: BackupSource, root: CID, cid: CID): Promise<Uint8Array> {
   const bytes = await source.block(root, cid)
   if (await matchesCid(cid, bytes)) return bytes
@@ -41,10 +44,21 @@ async function copyAvailable (
   archive: BlockArchive
 ): Promise<void> {
   const missing = wanted.filter(({ cid }) => inlineBlock(cid) === undefined && archive.stat(cid) === undefined)
-  if (missing.length < 2) return
-  for await (const block of source.blocks(missing)) {
-    if (await matchesCid(block.cid, block.bytes).catch(() => false)) await archive.put(block)
+  const running = requested.get(archive) ?? new Map<string, Promise<void>>()
+  requested.set(archive, running)
+  const others = new Set(missing.flatMap(({ cid }) => running.get(blockKey(cid)) ?? []))
+  const own = missing.filter(({ cid }) => !running.has(blockKey(cid)))
+  async function copy (): Promise<void> {
+    for await (const block of source.blocks(own)) {
+      if (await matchesCid(block.cid, block.bytes).catch(() => false)) await archive.put(block)
+    }
   }
+  const copying = own.length === 0 ? Promise.resolve() : copy()
+  for (const { cid } of own) running.set(blockKey(cid), copying)
+  await copying.finally(() => {
+    for (const { cid } of own) running.delete(blockKey(cid))
+  })
+  await Promise.allSettled(others)
 }
 
 /** Copies the root blocks of several files. For a small file, `backUpFile` then has nothing left to request. */

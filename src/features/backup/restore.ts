@@ -1,5 +1,7 @@
 /** Copies files from an archive into a cluster. */
 import type { CID } from 'multiformats/cid'
+import { Mutex } from '../../base/async/mutex.ts'
+import { FingerprintSet } from '../../base/collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { maxRemembered, nodeOf, type WalkStep } from '../../content/ipfs/dag/dag-walk.ts'
 import { depthFirst } from '../../content/ipfs/dag/depth-first.ts'
@@ -27,7 +29,24 @@ export interface RestoreTarget extends BackupSource {
  */
 export type RestoreOutcome = 'restored' | 'too_few_copies' | 'repaired' | 'exists'
 
-async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArchive): AsyncGenerator<Block> {
+/** What one restore has sent to its cluster. */
+interface Transfers {
+  /** The nodes whose whole DAG the cluster has accepted. A holder that lacks one fetches it from another holder. */
+  readonly accepted: FingerprintSet
+  /** Large pins are sent one at a time, so that each can leave out the blocks of the others. */
+  readonly large: Mutex
+}
+
+const transfers = new WeakMap<RestoreTarget, Transfers>()
+/** The size in bytes from which a pin is large. */
+const largePin = 4 * 2 ** 20
+
+/** Yields the root and the blocks below it, apart from those in `accepted`. */
+async function* blocksOf (
+  { cid: root, maxDepth, type }: Pin,
+  archive: BlockArchive,
+  accepted: FingerprintSet
+): AsyncGenerator<Block> {
   if (type === 'meta-pin') return
   const get = blocksIn(archive)
   let count = 0
@@ -36,7 +55,12 @@ async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArch
     await get(root, {}),
     {
       children: ({ cid, depth }, bytes) =>
-        depth === maxDepth ? [] : linksOf(cid, bytes).map((link) => ({ cid: link, depth: depth + 1 })),
+        depth === maxDepth
+          ? []
+          : linksOf(cid, bytes).filter((link) => !accepted.has(nodeOf(link))).map((link) => ({
+            cid: link,
+            depth: depth + 1
+          })),
       // To limit memory use, the leaves of a large DAG are not all remembered, so a repeated leaf may be sent again.
       key: ({ cid, depth }) =>
         count > maxRemembered && archive.stat(cid)?.hasLinks === false
@@ -50,6 +74,30 @@ async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArch
     count++
     if (inlineBlock(block.cid) === undefined) yield block
   }
+}
+
+/** Sends a pin, and returns the number of its copies. */
+async function send (
+  request: Omit<PinImport, 'blocks'>,
+  archive: BlockArchive,
+  target: RestoreTarget
+): Promise<number> {
+  const known = transfers.get(target) ?? { accepted: new FingerprintSet(), large: new Mutex() }
+  transfers.set(target, known)
+  const sent = new FingerprintSet()
+  async function* blocks (): AsyncGenerator<Block> {
+    for await (const block of blocksOf(request.pin, archive, known.accepted)) {
+      sent.add(nodeOf(block.cid))
+      yield block
+    }
+  }
+  async function run (): Promise<number> {
+    const { copies } = await target.pinImport({ ...request, blocks: blocks() })
+    // Other pins must not rely on one that keeps only some levels of its DAG, or that may expire in the meantime.
+    if (copies > 0 && request.pin.maxDepth < 0 && request.pin.expireAt === undefined) known.accepted.addAll(sent)
+    return copies
+  }
+  return await (request.size < largePin ? run() : known.large.run(run))
 }
 
 /** Restores a file. An existing pin is never changed, but gets its content back if the cluster has lost it. */
@@ -81,7 +129,7 @@ export async function restoreFile (
   if (existing === undefined && root.type === 'meta-pin') needed.push({ pin: root, size: 0 })
   let hasTooFew = false
   for (const { pin, size } of needed) {
-    const { copies } = await target.pinImport({ pin, size, blocks: blocksOf(pin, archive) })
+    const copies = await send({ pin, size }, archive, target)
     if (pin.type !== 'meta-pin' && copies < pin.replicationFactorMin) hasTooFew = true
   }
   if (needed.length === 0) return 'exists'

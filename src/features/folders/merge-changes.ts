@@ -114,3 +114,16 @@ export const isInStep = (entry: BaseEntry | undefined, { current, conflicts }: C
 export const hasReceived = ({ record, state, options }: Pick<PlanInput, 'record' | 'state' | 'options'>): boolean =>
   options.sync !== undefined && state?.conflicts.length === 0 && state.current.shared === options.share
   && record.synced?.received?.cid === state.current.cid && record.base.size > 0
+
+/**
+ * Returns the stored CID of a file that the user has only moved. It can differ from the one that is computed for the
+ * file, for example because a download has rounded its time.
+ */
+export function movedCidOf ({ moves, missing, hashed, local, options }: Comparison, path: string): string | undefined {
+  const from = moves.get(path)
+  const entry = from === undefined || local.isEncrypted ? undefined : missing.get(from)
+  if (entry === undefined) return undefined
+  const hasAttributes = entry.localCid === hashed.entries.get(path)?.toString()
+    || (options.comparesTimes !== true && entry.mode === local.modeOf(path))
+  return hasAttributes ? entry.cid : undefined
+}

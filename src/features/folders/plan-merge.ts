@@ -9,7 +9,7 @@ import { type Entries, folderOf, nodeAt, StoredNode, type TreeNode } from '../..
 import { previewMerge } from '../../content/versions/merge/preview.ts'
 import { type Copy, mergeFolders } from '../../content/versions/merge/three-way.ts'
 import { PathNode } from './local-tree.ts'
-import { hasReceived, isInStep, type MergeChanges, mergeChanges } from './merge-changes.ts'
+import { hasReceived, isInStep, type MergeChanges, mergeChanges, movedCidOf } from './merge-changes.ts'
 import { checkMerge } from './merge-checks.ts'
 import { noIncoming, planIncoming } from './plan-incoming.ts'
 import { planModes } from './plan-modes.ts'
@@ -87,7 +87,10 @@ export async function planMerge (input: Comparison): Promise<Outline> {
           : stored.hasBytesOf(one, other.path, other.recorded))
     }
   )
-  const { remove, move, additions } = await planEdit(heads.entries, entries, { movesChangedFolders: local.isEncrypted })
+  const { remove, move, additions } = await planEdit(heads.entries, entries, {
+    movesChangedFolders: true,
+    storedCidOf: (node) => node instanceof PathNode ? movedCidOf(input, node.path) : undefined
+  })
   const uploads = new Map(additions.flatMap(({ path, node }) => node instanceof PathNode ? [[node.path, path]] : []))
   const renamed = new Map(copies.map(({ path, copy }) => [path, copy]))
   const sent: SentEntry[] = []

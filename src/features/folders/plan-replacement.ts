@@ -7,7 +7,7 @@ import { planEdit } from '../../content/versions/merge/edit-plan.ts'
 import { type Entries, folderOf, nodeAt, type TreeNode } from '../../content/versions/merge/nodes.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
 import { checkKeyChange } from './key-change.ts'
-import { isInStep } from './merge-changes.ts'
+import { isInStep, movedCidOf } from './merge-changes.ts'
 import { entriesOfHeads, othersFiles, UnreadableHeadsError } from './rescue.ts'
 import { sentEntry } from './settle.ts'
 import { StoredView } from './stored-view.ts'
@@ -17,7 +17,7 @@ export const noEdit: PlannedEdit = { remove: [], move: [], uploads: new Map() }
 
 /** Compares the folder with the current version. */
 async function compare (input: Comparison, stored: TreeNode, wanted: TreeNode) {
-  const { local, hashed, options: { isFull, setsAttributes } } = input
+  const { hashed, options: { isFull, setsAttributes } } = input
   const changes = await toArray(changesBetween(stored, wanted))
   if (isFull) return { changes, edit: undefined }
   if (changes.length === 0) return { changes, edit: noEdit }
@@ -26,11 +26,9 @@ async function compare (input: Comparison, stored: TreeNode, wanted: TreeNode) {
   if (before === undefined || after === undefined) {
     return { changes, edit: undefined, fullBecause: 'the current version is not a folder that can be reused' }
   }
-  // A renamed plaintext shares its blocks with the stored one, but a ciphertext would be stored again.
-  const { isEncrypted } = local
   const { remove, move, additions } = await planEdit(before, after, {
-    moves: isEncrypted,
-    movesChangedFolders: isEncrypted
+    movesChangedFolders: true,
+    storedCidOf: (_, path) => movedCidOf(input, path)
   })
   // An entry for a folder that exists replaces its attributes.
   const folders = changes.filter(({ change, isFolder }) =>

@@ -42,6 +42,8 @@ export interface PlanOptions {
   readonly changesRecipients: boolean
   /** True if the publish stores or removes modes or times, so that it also sends the folders that exist. */
   readonly setsAttributes: boolean
+  /** True if a file of which only the time has changed is sent. */
+  readonly comparesTimes?: boolean
   /** The hash of the recipients, if they come from the record and not from the user. */
   readonly recordedRecipients?: string | undefined
   /** The problems of the ignore files. */

@@ -10,7 +10,7 @@ import { UnixFsImport } from '../../content/adder/unixfs-import.ts'
 import { DeniedError } from '../../model/blocks/denial.ts'
 import { defaultPinOptions } from '../../model/pin/pin.ts'
 
-export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
+export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime' | 'chunker'>
 
 /** A file has raw leaves even if it has attributes, unlike in kubo. Its bytes are then stored once for all versions. */
 const options: AddOptions = { pin: defaultPinOptions, cidVersion: 1 }
@@ -38,7 +38,10 @@ export const importSingleFile = async (
   await withOnlyFile(
     entries,
     async (entry) =>
-      await new UnixFsImport(options, put, () => undefined).file(entry, encodeAttributes(entry, attributes))
+      await new UnixFsImport({ ...options, chunker: attributes.chunker }, put, () => undefined).file(
+        entry,
+        encodeAttributes(entry, attributes)
+      )
   )
 
 /**
@@ -54,13 +57,13 @@ export async function importFolder (
   attributes: Attributes,
   putFolder = put
 ): Promise<Linked> {
-  const files = new UnixFsImport(options, put, () => undefined)
+  const files = new UnixFsImport({ ...options, chunker: attributes.chunker }, put, () => undefined)
   const cidOf = cidMaker(options)
   async function importFile (entry: Exclude<AddEntry, { readonly kind: 'directory' }>, encoded: Uint8Array) {
     // Without attributes, a file always gets the CID that follows from its bytes.
     const stored = encoded.length > 0 ? await folder.predecessorOf?.(entry.path) : undefined
     if (stored === undefined || entry.kind !== 'file') return await files.file(entry, encoded)
-    const result = await reuseFile(entry.content, encoded, stored, { put, cidOf })
+    const result = await reuseFile(entry.content, encoded, stored, { put, cidOf, chunker: attributes.chunker })
     return 'cid' in result ? result : await files.file({ ...entry, content: result }, encoded)
   }
   for await (const entry of entries) {

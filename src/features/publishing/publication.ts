@@ -17,7 +17,7 @@ import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import type { FileMetadata } from '../../content/ipfs/dag/unixfs-node.ts'
 import { ancestryOf, markOf, type VersionMark } from '../../content/versions/ancestry.ts'
 import { rootMetadata } from '../../content/versions/attribute-settings.ts'
-import { headsOf, successorOf } from '../../content/versions/history.ts'
+import { chunkerFor, headsOf, successorOf } from '../../content/versions/history.ts'
 import type {
   NameSettings,
   NameSource,
@@ -141,8 +141,10 @@ export class Publication {
     const checked = (entries: typeof given) =>
       encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
     if (source.kind === 'car') return await this.#storeCar(given)
+    const chunker = chunkerFor(this.#base?.state, { ...this.#request, recipientsHash: encryption.recipientsHash })
+    const attributes = { ...this.#request, chunker }
     if (source.kind === 'file') {
-      return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#put, this.#request)
+      return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#put, attributes)
     }
     const folder = source.kind === 'edit' ? await this.#openBase(source) : new FolderEdit()
     const earlier = new EarlierContent({
@@ -166,7 +168,7 @@ export class Publication {
       limited ?? folder,
       this.#check?.entries(entries) ?? entries,
       this.#put,
-      this.#request
+      attributes
     )
     this.#entries = limited?.entries
     // An undone removal needs no room, because the account has already had a version of this size.

@@ -16,7 +16,7 @@ import {
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import { editFields } from '../../content/versions/edit-json.ts'
-import type { NameSource, PublishOptions } from '../../content/versions/names.ts'
+import { nameChunkers, type NameSource, type PublishOptions } from '../../content/versions/names.ts'
 import { nameKeyJson } from '../../content/versions/version-json.ts'
 import type { PublishPart } from '../../network/rpc/methods.ts'
 import { fewerCopiesFlag } from './publish-encoder.ts'
@@ -52,6 +52,7 @@ const optionFields = {
     optional(boolean)
   ),
   ...fieldsOf(['request', 'recipientsHash'], optional(text)),
+  chunker: optional(choice(nameChunkers)),
   nameKey: optional(nameKeyJson)
 } satisfies Record<
   Exclude<

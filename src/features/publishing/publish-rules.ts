@@ -4,12 +4,13 @@ import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import { isNameKey } from '../../content/encryption/hidden-names.ts'
 import { defaultSettings, headsOf, maxVersions, settingsOf } from '../../content/versions/history.ts'
-import type {
-  NameSettings,
-  NameState,
-  NameVersion,
-  PublishOptions,
-  PublishRestrictions
+import {
+  nameChunkers,
+  type NameSettings,
+  type NameState,
+  type NameVersion,
+  type PublishOptions,
+  type PublishRestrictions
 } from '../../content/versions/names.ts'
 import { HeadsChangedError } from '../../content/versions/names.ts'
 import { keysOf } from '../../content/versions/recipients.ts'
@@ -44,6 +45,9 @@ export function validateOptions (options: PublishOptions): void {
   }
   if (hidden.length > maxHidden || !hidden.every((name) => /^\.[^/\p{Cc}\p{Cs}]{1,254}$/u.test(name))) {
     throw invalidRequest('hidden', `must be at most ${maxHidden} file names that start with a dot, without folders`)
+  }
+  if (options.chunker !== undefined && !nameChunkers.includes(options.chunker)) {
+    throw invalidRequest('chunker', `must be ${nameChunkers.join(' or ')}`)
   }
   if (!/^[\w-]{1,64}$/.test(request)) throw invalidRequest('request', 'must be 1 to 64 letters, digits and hyphens')
 }
@@ -107,7 +111,8 @@ export function settingsFor (
   if (state !== undefined && isLower(retention, inherited)) options.onLowerRetention?.()
   const { hidden = inherited.hidden, storesMode = inherited.storesMode, storesMtime = inherited.storesMtime } = options
   const allowed = [...new Set([...defaultSettings.hidden, ...hidden])].sort()
-  return { ...retention, hidden: allowed, storesMode, storesMtime, recipientsHash, nameKey }
+  const chunker = options.chunker ?? inherited.chunker
+  return { ...retention, chunker, hidden: allowed, storesMode, storesMtime, recipientsHash, nameKey }
 }
 
 /** Returns true if the name has no conflicts, and its current version has the wanted content, settings and sharing. */
@@ -119,7 +124,7 @@ export const isUnchanged = (
   && (['content', 'shared'] as const).every((key) => state.current[key] === wanted[key])
   && keysOf(state.current) === keysOf(wanted)
   && isSameRetention(settingsOf(state), wanted)
-  && (['storesMode', 'storesMtime'] as const).every((key) => settingsOf(state)[key] === wanted[key])
+  && (['storesMode', 'storesMtime', 'chunker'] as const).every((key) => settingsOf(state)[key] === wanted[key])
 
 /** Throws if `refuseShrink` is set and `size` is too small. */
 export function checkShrink ({ current }: NameState, size: number, options: PublishOptions): void {

@@ -5,8 +5,9 @@
 import type { Chunker } from 'ipfs-unixfs-importer/chunker'
 import { base64 } from 'multiformats/bases/base64'
 
-const min = 128 * 1024
-const max = 512 * 1024
+/** A file of up to this many bytes has one chunk. */
+export const minChunkSize = 128 * 1024
+export const maxChunkSize = 512 * 1024
 const mask = 2 ** 17 - 1
 const windowSize = 32
 
@@ -32,12 +33,14 @@ const hashes = Uint32Array.from({ length: 256 }, (_, byte) => table.getUint32(4 
 
 const rotate = (state: number): number => (state << 1) | (state >>> 31)
 
-/** Returns the length of the first chunk. `bytes` holds the remaining input, up to `max` bytes. */
+/** Returns the length of the first chunk. `bytes` holds the remaining input, up to `maxChunkSize` bytes. */
 function chunkLength (bytes: Uint8Array): number {
-  if (bytes.length <= min) return bytes.length
+  if (bytes.length <= minChunkSize) return bytes.length
   let state = 0
-  for (const byte of bytes.subarray(min - windowSize, min)) state = rotate(state) ^ (hashes[byte] ?? 0)
-  let end = min
+  for (const byte of bytes.subarray(minChunkSize - windowSize, minChunkSize)) {
+    state = rotate(state) ^ (hashes[byte] ?? 0)
+  }
+  let end = minChunkSize
   while (end < bytes.length && (state & mask) !== 0) {
     state = rotate(state) ^ (hashes[bytes[end - windowSize] ?? 0] ?? 0) ^ (hashes[bytes[end] ?? 0] ?? 0)
     end++
@@ -48,7 +51,7 @@ function chunkLength (bytes: Uint8Array): number {
 /** Creates a buzhash chunker. An empty file yields one empty chunk. */
 export const buzhash = (): Chunker =>
   async function* (source) {
-    const buffer = new Uint8Array(max)
+    const buffer = new Uint8Array(maxChunkSize)
     let filled = 0
     let chunks = 0
     const cut = (): Uint8Array => {
@@ -60,11 +63,11 @@ export const buzhash = (): Chunker =>
     }
     for await (const bytes of source) {
       for (let from = 0; from < bytes.length;) {
-        const part = bytes.subarray(from, from + max - filled)
+        const part = bytes.subarray(from, from + maxChunkSize - filled)
         buffer.set(part, filled)
         filled += part.length
         from += part.length
-        if (filled === max) yield cut()
+        if (filled === maxChunkSize) yield cut()
       }
     }
     while (filled > 0 || chunks === 0) yield cut()

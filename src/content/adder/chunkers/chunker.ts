@@ -4,7 +4,7 @@
  */
 import type { Chunker } from 'ipfs-unixfs-importer/chunker'
 import { fixedSize } from 'ipfs-unixfs-importer/chunker'
-import { buzhash } from './buzhash.ts'
+import { buzhash, minChunkSize } from './buzhash.ts'
 import { rabin } from './rabin.ts'
 
 /** Maximum chunk size in bytes. It leaves space for the node encoding within a 2 MiB block. */
@@ -64,10 +64,11 @@ export function chunkerNamed (name: string): Chunker {
 }
 
 /**
- * Returns the size in bytes of the largest file that fits in one chunk. Returns undefined if the chunker splits by
- * content. `name` must be a valid chunker name.
+ * Returns the size in bytes of the largest file that always fits in one chunk. Returns undefined for the
+ * rabin chunker. `name` must be a valid chunker name.
  */
 export function chunkSizeOf (name: string): number | undefined {
   if (name === '' || name === 'default') return defaultChunkSize
+  if (name === 'buzhash') return minChunkSize
   return name.startsWith('size-') ? Number(name.slice('size-'.length)) : undefined
 }

@@ -17,22 +17,26 @@ export interface EditPlan {
 }
 
 export interface PlanOptions {
-  /** Moves an entry that has kept its CID, instead of adding it again. @default true */
-  readonly moves?: boolean
   /**
    * Also moves a renamed folder whose CID differs or is unknown, if one of its files is unchanged. That reads all removed
    * folders.
    * @default false
    */
   readonly movesChangedFolders?: boolean
+  /** Returns the CID with which a moved file is stored, if that may not be its own. `path` is its new one. */
+  readonly storedCidOf?: (node: TreeNode, path: string) => string | undefined
 }
 
 /** Yields a key for each file below a folder, which consists of its CID and its relative path. */
-async function* fileKeys (entries: Entries | undefined, parent = ''): AsyncGenerator<string> {
+async function* fileKeys (
+  entries: Entries | undefined,
+  cidOf = (node: TreeNode, _path: string): string => String(node.cid),
+  parent = ''
+): AsyncGenerator<string> {
   for (const [name, node] of entries ?? []) {
     const [path, below] = [pathBelow(parent, name), await node.entries()]
-    if (below === undefined) yield `${node.cid} ${path}`
-    else yield* fileKeys(below, path)
+    if (below === undefined) yield `${cidOf(node, path)} ${path}`
+    else yield* fileKeys(below, cidOf, path)
   }
 }
 
@@ -51,11 +55,16 @@ export async function planEdit (current: Entries, wanted: Entries, options: Plan
   /** By the CID of the entry, and for a folder also by its `fileKeys`. */
   const movable = new Map<string, Movable>()
 
+  const cidOf = (node: TreeNode, path: string): string =>
+    options.storedCidOf?.(node, path) ?? node.cid?.toString() ?? ''
+
   async function compare (oldParent: string, parent: string, before: Entries, after: Entries): Promise<void> {
     for (const name of namesIn(before, after)) {
       const [oldPath, path] = [pathBelow(oldParent, name), pathBelow(parent, name)]
       const [from, to] = [before.get(name), after.get(name)]
       if (isIdentical(from, to)) continue
+      // In a moved folder, a file stays as it is stored.
+      if (to !== undefined && oldPath !== path && from?.cid?.toString() === cidOf(to, path)) continue
       const now = from && await to?.entries()
       const old = now && await from?.entries()
       if (old !== undefined && now !== undefined && to !== undefined) {
@@ -69,7 +78,7 @@ export async function planEdit (current: Entries, wanted: Entries, options: Plan
       }
       if (from !== undefined) remove.add(oldPath)
       if (to !== undefined) added.set(path, to)
-      else if (from?.cid !== undefined && options.moves !== false) {
+      else if (from?.cid !== undefined) {
         movable.set(from.cid.toString(), { node: from, oldPath, from: path })
       }
     }
@@ -84,9 +93,11 @@ export async function planEdit (current: Entries, wanted: Entries, options: Plan
   }
 
   async function add (path: string, node: TreeNode): Promise<void> {
-    if (take(node.cid?.toString() ?? '', path) !== undefined) return
+    if (take(cidOf(node, path), path) !== undefined) return
     const entries = await node.entries()
-    for await (const key of fileKeys(hasFolders ? entries : undefined)) {
+    for await (
+      const key of fileKeys(hasFolders ? entries : undefined, (file, inside) => cidOf(file, pathBelow(path, inside)))
+    ) {
       const source = take(key, path)
       if (source === undefined) continue
       return await compare(source.oldPath, path, await source.node.entries() ?? new Map(), entries ?? new Map())
