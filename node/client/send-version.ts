@@ -75,15 +75,25 @@ export async function sendVersion (
 }
 
 async function sendRequest (
-  { client, signal, err, program, progress }: ClientContext,
+  { client, signal, err, program, progress, job }: ClientContext,
   name: string,
   openSource: () => NameSource<UploadEntries>,
   options: PublishCallOptions
 ): Promise<PublishResult> {
+  // Only Ctrl-C cancels a publish. A shutdown, a lost terminal or the end of a job interrupts it.
+  const keepsOnAbort = (): boolean =>
+    job !== undefined
+    || ['SIGTERM', 'SIGHUP'].includes((signal.reason as { readonly signal?: string } | null)?.signal ?? '')
   for (let attempt = 1;; attempt++) {
     const bar = progress?.(options.size, 'sending')
     try {
-      return await nameCalls(client).publish(name, openSource(), { ...options, signal, onUpload: bar?.update })
+      return await nameCalls(client).publish(name, openSource(), {
+        ...options,
+        signal,
+        onUpload: bar?.update,
+        reopen: openSource,
+        keepsOnAbort
+      })
         .finally(bar?.clear)
     } catch (error) {
       if (!(error instanceof ApiError) || !isOutcomeUnknown(error)) throw error

@@ -13,6 +13,7 @@ export type ErrorCode =
   | 'damaged_copy'
   | 'drain_refused'
   | 'edit_refused'
+  | 'leaves_missing'
   | 'encryption_unsupported'
   | 'fewer_copies'
   | 'follower_mode'
@@ -96,6 +97,7 @@ const statuses = new Map<ErrorCode | undefined, number>([
   ['content_denied', 409],
   ['content_shrunk', 409],
   ['edit_refused', 409],
+  ['leaves_missing', 409],
   ['encryption_unsupported', 409],
   ['heads_changed', 409],
   ['hidden_file', 409],

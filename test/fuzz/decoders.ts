@@ -139,6 +139,7 @@ import { packDecoders } from './packs.ts'
 import { raftDecoders } from './raft.ts'
 import { relayDecoders } from './relay.ts'
 import { rewardsDecoders } from './rewards.ts'
+import { uploadDecoders } from './uploads.ts'
 
 const encoder = new TextEncoder()
 const textDecoder = new TextDecoder()
@@ -954,6 +955,7 @@ export const decoders: readonly Decoder[] = [
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
   ...ageDecoders,
+  ...uploadDecoders,
   ...linkDecoders,
   ...nameDecoders,
   ...packDecoders,

@@ -145,9 +145,9 @@ async function runCommand (
   }
   let encoding: Encoding = 'text'
   const controller = new AbortController()
-  const stopListening = streams.onSignal(() => {
+  const stopListening = streams.onSignal((signal) => {
     if (controller.signal.aborted) streams.exitNow(exitCodes.cancelled)
-    controller.abort(new Error('cancelled'))
+    controller.abort(Object.assign(new Error('cancelled'), { signal }))
   })
   const closing: Array<() => Promise<void>> = []
   try {

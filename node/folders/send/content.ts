@@ -1,6 +1,6 @@
 /** Converts the file or folder that is passed to `publish` into the entries of a version. */
 import { join } from 'node:path'
-import type { Content, UploadEntry } from '../../../src/api/multipart/writer.ts'
+import type { Content, Plaintext, UploadEntry } from '../../../src/api/multipart/writer.ts'
 import type { Encryption } from '../../../src/content/encryption/cipher.ts'
 import { parentsOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import type { FileMetadata } from '../../../src/content/ipfs/dag/unixfs-node.ts'
@@ -8,6 +8,8 @@ import type { StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import {
   chunksOf,
+  digestOf,
+  digestOfFile,
   FileError,
   type Found,
   mapContent,
@@ -164,8 +166,23 @@ export class LocalContent {
         const content = stored
           ? sentAgain(chunksOf(plaintext), stored)
           : await mapContent(plaintext, this.encryption.encrypt)
-        yield { ...read, content }
+        yield { ...read, content, plaintext: stored ? undefined : this.#plaintextOf(read.path, plaintext) }
       }
+    }
+  }
+
+  #plaintextOf (relative: string, content: Content): Plaintext {
+    return {
+      digest: async (isSent) => {
+        if (isSent || content instanceof Uint8Array) {
+          return this.held.has(relative) ? undefined : this.log.lastDigestOf(relative)
+        }
+        const digest = await digestOfFile(this.pathOf(relative)).catch(() => undefined)
+        if (digest !== undefined) this.log.add(relative, digest)
+        return digest
+      },
+      // The file is read all the same, so that the log notices if it has changed since it was hashed.
+      skip: async () => void await digestOf(chunksOf(content))
     }
   }
 

@@ -72,6 +72,16 @@ export async function cacheFolder (environment: Environment): Promise<string | u
   }
 }
 
+/** Returns the random value with which a run recognizes the encrypted files that an interrupted one has sent. */
+export async function resumeSecretIn (folder: string | undefined): Promise<string | undefined> {
+  if (folder === undefined) return undefined
+  const path = join(folder, 'resume-secret')
+  const stored = withoutChecksum(await readFile(path, 'utf8').catch(() => ''))
+  const secret = stored || crypto.randomUUID()
+  if (secret !== stored) await writeAtomic(path, withChecksum(secret), 0o600).catch(() => {})
+  return secret
+}
+
 /** Returns the entries of a cache file, without its checksum, by their keys. Skips malformed lines. */
 export function decodeFileCache (text: string, header: string): Map<string, Linked> {
   const [first, ...lines] = text.split('\n')

@@ -1,8 +1,8 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
+import type { PublishCallOptions } from '../../../src/api/client/names.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { chunkerFor } from '../../../src/content/versions/history.ts'
 import { nodeAt } from '../../../src/content/versions/merge/nodes.ts'
-import type { PublishOptions } from '../../../src/content/versions/names.ts'
 import type { FolderRecord, RecordOrigin } from '../../../src/features/folders/record.ts'
 import type { Decision, DetailedPlan, PlanOptions } from '../../../src/features/folders/types.ts'
 import type { ClientContext } from '../../client/context.ts'
@@ -22,7 +22,7 @@ import { EncryptedPaths, PlaintextScope } from '../record/plaintext.ts'
 import { forbiddingFolder, plaintextRefusal } from '../record/source-scope.ts'
 import { RecordStore } from '../record/store.ts'
 import { resolveAttributes, type ResolvedAttributes } from './attributes.ts'
-import { cacheFolder, FileCache } from './file-cache.ts'
+import { cacheFolder, FileCache, resumeSecretIn } from './file-cache.ts'
 import { encryptedElsewhere, type FolderEncryption, resolveEncryption } from './folder-encryption.ts'
 import { withNameCipher } from './folder-names.ts'
 import { warnOfStoredKeys } from './key-reports.ts'
@@ -52,7 +52,7 @@ export interface OpenFolder extends OpenSource, Before {
   readonly scope: string
   readonly planOptions: PlanOptions
   /** The options of the request. */
-  readonly options: PublishOptions
+  readonly options: PublishCallOptions
 }
 
 /** Resolves if the user accepts all of these decisions, and otherwise rejects. */
@@ -236,6 +236,8 @@ export async function openFolder (
   const request = {
     ...isNewAndPrivate && encryption === undefined && { chunker: 'buzhash' as const },
     ...options.version,
+    full: options.full,
+    resumeSecret: encryption && await resumeSecretIn(caches),
     ...jobOptions(job, sync !== undefined),
     ...attributes.options,
     ...share && walk.keys.allowed !== undefined && { allowKeys: true },

@@ -1,6 +1,6 @@
 /** Wraps `Names` so that a scoped token can publish, remove and unshare names only as its permissions allow. */
 import type { Cluster } from '../../cluster/cluster.ts'
-import { HeadsChangedError, type Names } from '../../content/versions/names.ts'
+import { HeadsChangedError, type Names, type PublishOptions } from '../../content/versions/names.ts'
 import { parseName, sitePrefix } from '../../content/versions/syntax.ts'
 import { writerKey } from '../../model/pin/versions.ts'
 import { ApiError, forbidden } from '../errors.ts'
@@ -29,19 +29,34 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
     return name
   }
 
+  const asCaller = ({ share }: Pick<PublishOptions, 'share'>) => ({
+    // A token with fewer rights must not obtain what another token of its owner has sent.
+    caller: `${owner} ${grant.scopes.toSorted().join()}`,
+    requireEditor: (): void => {
+      requireScope('read', 'publishing a CID or an edit')
+      if (share === true) requireSharing(grant, 'stored')
+    }
+  })
+
   return {
     ...names,
+    leaves: async function* (name, query) {
+      yield* names.leaves?.(allowed(name), { ...query, ...asCaller(query) }) ?? []
+    },
+    cancel: async (name, request, options) =>
+      await names.cancel?.(allowed(name), request, { ...options, ...asCaller({}) }),
     remove: async (name, options) => await names.remove(allowed(name), options),
     unshare: async (name, options) => await names.unshare(allowed(name), options),
     publish: async (given, source, options = {}) => {
       const name = allowed(given)
-      const content = source.kind === 'path' || source.kind === 'edit' ? 'stored' : 'uploaded'
-      if (content === 'stored') requireScope('read', 'publishing a CID or an edit')
-      if (options.share === true) requireSharing(grant, content)
+      const caller = asCaller(options)
+      if (source.kind === 'path' || source.kind === 'edit') caller.requireEditor()
+      else if (options.share === true) requireSharing(grant, 'uploaded')
       const reservation = maxPins === undefined ? undefined : await quotaOf(cluster).reserve(owner, maxPins, undefined)
       try {
         return await names.publish(name, source, {
           ...options,
+          ...caller,
           metadata: { [ownerKey]: owner, [writerKey]: owner },
           onLowerRetention: () => requireScope('unpin', 'lowering keep, keep-for, keep-daily or keep-monthly')
         })

@@ -13,6 +13,7 @@ const ownConflicts = new Set<ErrorCode | undefined>([
   'content_denied',
   'content_shrunk',
   'edit_refused',
+  'leaves_missing',
   'heads_changed',
   'hidden_file',
   'name_encrypted',

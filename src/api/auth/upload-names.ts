@@ -37,6 +37,8 @@ async function ownSource (
 export const uploadRestrictions = (grant: Grant) => ({
   requiresEncryption: grant.requiresEncryption,
   keep: 1,
+  // An application issues a new token for each session, so the owner is the caller.
+  caller: uploadPrefix(grant),
   // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an ordinary token
   // with the same owner. The two cannot collide, because a token's owner never contains a slash.
   metadata: { [ownerKey]: uploadPrefix(grant).slice(0, -1), [writerKey]: grant.owner },
@@ -83,6 +85,10 @@ export function uploadNames (names: Names, grant: Grant): Names {
       const state = await names.get(own(name), options)
       return state && { ...withoutWriters(state), versions: state.versions.map(withoutWriter) }
     },
+    async *leaves (name, query) {
+      yield* names.leaves?.(own(name), { ...query, caller: prefix }) ?? []
+    },
+    cancel: async (name, request, { signal }) => await names.cancel?.(own(name), request, { signal, caller: prefix }),
     remove: async (name, options) =>
       (await names.remove(own(name), { ...options, isLimited: true })).map(withoutWriter),
     unshare: async (name, options) =>

@@ -18,7 +18,7 @@ import type {
 import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts'
 import { isRecipientsHash, parseName, usersPrefix } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
-import { encryptedPrefix, hiddenPrefix, namesApi } from '../definitions/names.ts'
+import { encryptedPrefix, hiddenPrefix, namesApi, sparsePrefix } from '../definitions/names.ts'
 import { ApiError, hasStatus } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
@@ -30,6 +30,7 @@ import { newRequestId } from './requests/request-id.ts'
 import { valueOf } from './requests/responses.ts'
 import { decoded, requestOf } from './requests/route-call.ts'
 import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from './requests/upload.ts'
+import { publishSparse, type SendUpload } from './sparse/sparse-upload.ts'
 
 export interface PublishCallOptions extends PublishOptions {
   /** Reports the progress of the upload. */
@@ -40,6 +41,14 @@ export interface PublishCallOptions extends PublishOptions {
    * @default the file names are visible
    */
   readonly nameCipher?: NameCipher | undefined
+  /** Sends every byte, even those that the current version or an interrupted upload has. @default false */
+  readonly full?: boolean | undefined
+  /** Opens a source that is a stream again. @internal */
+  readonly reopen?: (() => NameSource<UploadEntries>) | undefined
+  /** Returns true if an abort is an interruption, whose blocks the server should keep. @internal */
+  readonly keepsOnAbort?: (() => boolean) | undefined
+  /** Lets a later process name the encrypted files of this upload. @default that of `nameCipher` @internal */
+  readonly resumeSecret?: string | undefined
   /** True if the caller has just read the name, and found it unencrypted. This saves a request. @internal */
   readonly isPlainName?: boolean | undefined
 }
@@ -127,90 +136,94 @@ async function requireCalendar (
 
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
-  const calls: NameCalls = {
+  const sendTo = (name: string): SendUpload => async (given, { nameCipher, ...all }, isSparse) => {
+    if (nameCipher !== undefined) {
+      return await sendTo(name)(hiddenSource(given, nameCipher), { ...all, nameKey: nameCipher.key }, isSparse)
+        .catch((error: unknown) => {
+          throw withPlainNames(nameCipher, error)
+        })
+    }
+    const { signal, onUpload, isPlainName, ...options } = all
+    const isEncrypted = options.recipientsHash !== undefined
+    // An upload token may require encryption, which only the check reveals.
+    const source = isPlainName === true && !isEncrypted && !name.startsWith(usersPrefix)
+      ? given
+      : await checkedSource(client, parseName(name), given, { ...options, signal })
+    const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
+    const input = {
+      ...options,
+      request: options.request ?? newRequestId(),
+      path: source.kind === 'path' ? source.path : undefined,
+      // The check may have reached another server, as behind a load balancer.
+      upload:
+        (isEncrypted ? encryptedPrefix : '') + (isSparse ? sparsePrefix : '') + (kind ?? (isEncrypted ? 'folder' : ''))
+        || undefined,
+      name: parseName(name),
+      'keep-for': options.keepFor,
+      'keep-daily': options.keepDaily,
+      'keep-monthly': options.keepMonthly,
+      'allow-thinning': options.allowThinning,
+      'allow-fewer-copies': options.allowFewerCopies,
+      'default-keep-for': options.defaultKeepFor,
+      'allow-keys': options.allowKeys,
+      'refuse-shrink': options.refuseShrink,
+      'preserve-mode': options.preserveMode,
+      'preserve-mtime': options.preserveMtime,
+      // These are strings, because a parameter that is false would be omitted.
+      merges: options.merges?.toString(),
+      'stores-mode': options.storesMode?.toString(),
+      'stores-mtime': options.storesMtime?.toString(),
+      'recipients-hash': options.recipientsHash && (options.nameKey ? hiddenPrefix : '') + options.recipientsHash,
+      'change-recipients': options.changeRecipients,
+      'name-key': options.nameKey,
+      'replaces-name-key': options.replacesNameKey,
+      'max-size': options.maxSize,
+      'replication-min': options.replicationFactorMin,
+      'replication-max': options.replicationFactorMax
+    }
+    const upload = source.kind === 'path' ? undefined : await prepareUpload(partsOf(source), { onUpload, signal })
+    const send = async (size = options.size, call = upload?.call) =>
+      await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
+    const response = await send().catch(async (error: unknown) => {
+      const text = errorText(error)
+      const hidesNames = options.nameKey !== undefined && isRecipientsHash(options.recipientsHash)
+      if ((isEncrypted && lacksEncryption(text)) || (hidesNames && lacksHiddenNames(text))) {
+        throw encryptionUnsupported(error, options)
+      }
+      if (lacksMoves(text) || lacksRestore(text)) {
+        const [release, verb] = source.kind === 'edit' && source.restore?.length
+          ? ['0.7.0', 'restore']
+          : ['0.5.0', 'move']
+        throw new ApiError(
+          501,
+          `the server runs pinswarm ${release} or earlier, which cannot ${verb} paths. Upgrade it`,
+          {
+            cause: error,
+            errorCode: 'unknown_method'
+          }
+        )
+      }
+      await upload?.explainFailure(error)
+      const probe = hasStatus(error, 0) ? probeOf(source) : undefined
+      if (probe === undefined) throw error
+      return await send(probe.size, probe.call).catch((refusal: unknown) => {
+        throw hasStatus(refusal, 401, 403, 404) ? refusal : error
+      })
+    })
+    const body = asObject(await valueOf(response, 409), 'response')
+    if (response.status !== 409) {
+      const result = decoded(namesApi.namePublish, body)
+      await requireCalendar(client, result.version, { ...options, signal })
+      return result
+    }
+    if ('heads' in body) throw new HeadsChangedError(listOf(versionJson).decode(body['heads'], 'heads'))
+    throw new ApiError(409, asText(body['message'], 'message'), { errorCode: parseErrorCode(body['error_code']) })
+  }
+  return {
     list: (options) => routes(options).names({ prefix: options?.prefix }),
     get: async (name, options) => await getName(client, name, { signal: options?.signal }),
-    publish: async (name, given, { nameCipher, ...all } = {}) => {
-      if (nameCipher !== undefined) {
-        return await calls.publish(name, hiddenSource(given, nameCipher), { ...all, nameKey: nameCipher.key })
-          .catch((error: unknown) => {
-            throw withPlainNames(nameCipher, error)
-          })
-      }
-      const { signal, onUpload, isPlainName, ...options } = all
-      const isEncrypted = options.recipientsHash !== undefined
-      // An upload token may require encryption, which only the check reveals.
-      const source = isPlainName === true && !isEncrypted && !name.startsWith(usersPrefix)
-        ? given
-        : await checkedSource(client, parseName(name), given, { ...options, signal })
-      const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
-      const input = {
-        ...options,
-        request: options.request ?? newRequestId(),
-        path: source.kind === 'path' ? source.path : undefined,
-        // The check may have reached another server, as behind a load balancer.
-        upload: isEncrypted ? encryptedPrefix + (kind ?? 'folder') : kind,
-        name: parseName(name),
-        'keep-for': options.keepFor,
-        'keep-daily': options.keepDaily,
-        'keep-monthly': options.keepMonthly,
-        'allow-thinning': options.allowThinning,
-        'allow-fewer-copies': options.allowFewerCopies,
-        'default-keep-for': options.defaultKeepFor,
-        'allow-keys': options.allowKeys,
-        'refuse-shrink': options.refuseShrink,
-        'preserve-mode': options.preserveMode,
-        'preserve-mtime': options.preserveMtime,
-        // These are strings, because a parameter that is false would be omitted.
-        merges: options.merges?.toString(),
-        'stores-mode': options.storesMode?.toString(),
-        'stores-mtime': options.storesMtime?.toString(),
-        'recipients-hash': options.recipientsHash && (options.nameKey ? hiddenPrefix : '') + options.recipientsHash,
-        'change-recipients': options.changeRecipients,
-        'name-key': options.nameKey,
-        'replaces-name-key': options.replacesNameKey,
-        'max-size': options.maxSize,
-        'replication-min': options.replicationFactorMin,
-        'replication-max': options.replicationFactorMax
-      }
-      const upload = source.kind === 'path' ? undefined : await prepareUpload(partsOf(source), { onUpload, signal })
-      const send = async (size = options.size, call = upload?.call) =>
-        await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
-      const response = await send().catch(async (error: unknown) => {
-        const text = errorText(error)
-        const hidesNames = options.nameKey !== undefined && isRecipientsHash(options.recipientsHash)
-        if ((isEncrypted && lacksEncryption(text)) || (hidesNames && lacksHiddenNames(text))) {
-          throw encryptionUnsupported(error, options)
-        }
-        if (lacksMoves(text) || lacksRestore(text)) {
-          const [release, verb] = source.kind === 'edit' && source.restore?.length
-            ? ['0.7.0', 'restore']
-            : ['0.5.0', 'move']
-          throw new ApiError(
-            501,
-            `the server runs pinswarm ${release} or earlier, which cannot ${verb} paths. Upgrade it`,
-            {
-              cause: error,
-              errorCode: 'unknown_method'
-            }
-          )
-        }
-        await upload?.explainFailure(error)
-        const probe = hasStatus(error, 0) ? probeOf(source) : undefined
-        if (probe === undefined) throw error
-        return await send(probe.size, probe.call).catch((refusal: unknown) => {
-          throw hasStatus(refusal, 401, 403, 404) ? refusal : error
-        })
-      })
-      const body = asObject(await valueOf(response, 409), 'response')
-      if (response.status !== 409) {
-        const result = decoded(namesApi.namePublish, body)
-        await requireCalendar(client, result.version, { ...options, signal })
-        return result
-      }
-      if ('heads' in body) throw new HeadsChangedError(listOf(versionJson).decode(body['heads'], 'heads'))
-      throw new ApiError(409, asText(body['message'], 'message'), { errorCode: parseErrorCode(body['error_code']) })
-    },
+    publish: async (name, source, options = {}) =>
+      await publishSparse(client, parseName(name), source, options, sendTo(name)),
     remove: async (name, options) => {
       // Reject an empty `version`. It would be omitted from the query, and the request would then remove every version.
       if (options?.version === '') throw nameNotFound(name, '')
@@ -218,5 +231,4 @@ export function nameCalls (client: JsonClient): NameCalls {
     },
     unshare: async (name, options) => await routes(options).nameUnshare({ name: parseName(name) })
   }
-  return calls
 }

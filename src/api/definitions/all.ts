@@ -87,6 +87,8 @@ export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonl
   nameBlock: ['publish'],
   nameBlocks: ['publish'],
   nameCheck: ['publish'],
+  nameLeaves: ['publish'],
+  nameCancel: ['publish'],
   namePublish: ['publish'],
   nameRemove: ['publish'],
   nameUnshare: ['publish'],

@@ -3,6 +3,7 @@ import { asText } from '../../base/encoding/go/json.ts'
 import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
 import type { NameKey } from '../../content/encryption/hidden-names.ts'
 import { nameChunkers } from '../../content/versions/names.ts'
+import { leavesJson } from '../../content/versions/sparse-file.ts'
 import { unsharedVersionJson, versionJson } from '../../content/versions/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
@@ -27,10 +28,16 @@ const factor = optional(whole('-1 or a whole number', /^(?:-1|\d{1,9})$/))
 const uploadKinds = ['folder', 'file', 'edit', 'move', 'car'] as const
 /** Servers up to 0.6.0 refuse a kind with this prefix. They would ignore `recipients-hash`, and store no mark. */
 export const encryptedPrefix = 'encrypted-'
+/** Servers up to 0.7.0 refuse a kind with this prefix. They would store a sparse file as it is sent. */
+export const sparsePrefix = 'sparse-'
 const uploadKind = codec<typeof uploadKinds[number]>(
-  (value, at, isStrict) => choice(uploadKinds).decode(asText(value, at).replace(encryptedPrefix, ''), at, isStrict),
+  (value, at, isStrict) =>
+    choice(uploadKinds).decode(asText(value, at).replace(encryptedPrefix, '').replace(sparsePrefix, ''), at, isStrict),
   (kind) => kind
-).about({ type: 'string', enum: uploadKinds.flatMap((kind) => [kind, encryptedPrefix + kind]) })
+).about({
+  type: 'string',
+  enum: uploadKinds.flatMap((kind) => [kind, sparsePrefix + kind]).flatMap((kind) => [kind, encryptedPrefix + kind])
+})
 
 /** Servers of 0.7.0 refuse a hash with this prefix. They would ignore `name-key`, so that the file names were lost. */
 export const hiddenPrefix = 'hidden-'
@@ -87,7 +94,7 @@ export const namesApi = define({
   namePublish: route('POST', '/names/:name', ['pin'], {
     query: {
       upload: optional(uploadKind).about(
-        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request'
+        'what the body holds. The default is `folder`. The prefix `encrypted-` makes servers up to 0.6.0 refuse the request, and `sparse-` those up to 0.7.0'
       ),
       format: optional(choice(['unixfs', 'car'])).about('`car` means the same as `upload=car`, as for `/add`'),
       path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
@@ -143,6 +150,32 @@ export const namesApi = define({
       429: 'the name has 1,000 versions, and none can be removed',
       500: 'the content could not be read or stored'
     }
+  }),
+  nameLeaves: route('GET', '/names/:name/leaves', ['pin'], {
+    query: {
+      path: optional(text).about(
+        'list the leaves of this file of the current version. `/` is a version that is a file'
+      ),
+      chunker: optional(choice(nameChunkers)).about('as for the upload'),
+      'recipients-hash': optional(text).about('as for the upload'),
+      share: flag.about('as for the upload'),
+      'allow-keys': flag.about('as for the upload')
+    },
+    lines: leavesJson,
+    noStore: true
+  }).about({
+    summary: 'List the blocks that an upload may name instead of sending them',
+    description:
+      "Without `path`, these are the blocks of the caller's unfinished uploads. `path` needs the rights for an edit.",
+    returns: 'the hashes',
+    failures: { 400: 'invalid name' }
+  }),
+  nameCancel: route('DELETE', '/names/:name/leaves', ['pin'], {
+    query: { request: optional(text).about('the ID of a publish request that may still be running') }
+  }).about({
+    summary: "Drop the caller's unfinished uploads to a name",
+    returns: 'they are dropped',
+    failures: { 400: 'invalid name' }
   }),
   nameProgress: route('GET', '/names/:name/progress', ['read'], {
     query: { request: optional(text).about('the ID of the publish request') },

@@ -4,6 +4,7 @@ import { nameOfBytes, percentDecode } from '../../base/encoding/file-names.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry, EntryAttributes } from '../../content/adder/adder.ts'
 import { nsPerSecond } from '../../content/adder/attributes.ts'
+import { sparseType } from '../../content/versions/sparse-file.ts'
 import type { Part } from './parser.ts'
 
 /** The longest target that systems allow has 4,096 bytes, and 6,580 once it is encrypted. */
@@ -73,5 +74,5 @@ export function entryOf ({ headers, body, whole }: Part): AddEntry | Promise<Add
   if (type === 'application/symlink') {
     return targetOf(body).then((target) => ({ kind: 'symlink', path, target, ...attributes }))
   }
-  return { kind: 'file', path, content: body, whole, ...attributes }
+  return { kind: 'file', path, content: body, whole, ...attributes, ...type === sparseType && { isSparse: true } }
 }

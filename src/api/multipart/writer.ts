@@ -4,8 +4,17 @@ import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName, percentEncode } from '../../base/encoding/file-names.ts'
 import type { EntryAttributes } from '../../content/adder/adder.ts'
 import { splitTime } from '../../content/adder/attributes.ts'
+import { sparseType } from '../../content/versions/sparse-file.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
+
+/** The plaintext of a file that is encrypted for an upload. @internal */
+export interface Plaintext {
+  /** Returns a hash of the bytes that would be encrypted or, with `isSent`, that have been. */
+  readonly digest: (isSent: boolean) => Promise<string | undefined>
+  /** Called instead of reading the ciphertext. */
+  readonly skip?: () => Promise<void>
+}
 
 /**
  * A file, directory or symbolic link to upload. Entries must be listed in depth-first order. `source` is the URL from
@@ -18,7 +27,16 @@ export type UploadEntry =
     readonly isSelected?: boolean | undefined
   }
   & (
-    | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
+    | {
+      readonly kind: 'file',
+      readonly path: string,
+      readonly content: Content,
+      readonly source?: string | undefined,
+      /** True if `content` is in the form of a sparse file. @internal */
+      readonly isSparse?: boolean | undefined,
+      /** Set if `content` is a ciphertext that an interrupted upload may have left on the server. @internal */
+      readonly plaintext?: Plaintext | undefined
+    }
     | { readonly kind: 'directory', readonly path: string }
     | { readonly kind: 'symlink', readonly path: string, readonly target: string }
   )
@@ -55,7 +73,7 @@ const headOf = (entry: UploadEntry, boundary: string, first: boolean): string =>
     escapeName(entry.path)
   }"\r\n${
     entry.kind === 'file' && entry.source !== undefined ? `Abspath-Encoded: ${escapeName(entry.source)}\r\n` : ''
-  }Content-Type: ${types[entry.kind]}\r\n\r\n`
+  }Content-Type: ${entry.kind === 'file' && entry.isSparse === true ? sparseType : types[entry.kind]}\r\n\r\n`
 
 /** Generates a random boundary, so that it cannot occur in the content. */
 export const newBoundary = (): string => `pinswarm-${crypto.randomUUID()}`

@@ -125,6 +125,15 @@ const sharedRoutes = (namesOf: NamesOf): readonly RestRoute[] => [
     return heads === true ? { ...state, versions: headsOf(state) } : state
   }, namesOf),
   publishRoute(namesOf),
+  handle(namesApi.nameLeaves, ({ request: { signal } }, { name, path, chunker, share, ...input }, names) => {
+    const query = { path, chunker, share, recipientsHash: input['recipients-hash'], allowKeys: input['allow-keys'] }
+    return names.leaves?.(name, { ...query, signal }) ?? []
+  }, namesOf),
+  handle(
+    namesApi.nameCancel,
+    async ({ request: { signal } }, { name, request = '' }, names) => await names.cancel?.(name, request, { signal }),
+    namesOf
+  ),
   handle(
     namesApi.nameProgress,
     (_, { name, request = '' }, names) => ({ bytes: names.progress?.(parseName(name), request) ?? 0 }),

@@ -6,6 +6,8 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
+import type { Linked } from './directory.ts'
+import type { KnownLeaf } from './file-import.ts'
 
 /** Reports which peers received the blocks of the content that is about to be pinned. */
 export interface Delivery {
@@ -90,7 +92,13 @@ export type AddEntry =
       readonly kind: 'file',
       readonly path: string,
       readonly content: AsyncIterable<Uint8Array>,
-      readonly whole?: Uint8Array | undefined
+      readonly whole?: Uint8Array | undefined,
+      /** True if `content` is in the form of a sparse file. @internal */
+      readonly isSparse?: boolean | undefined,
+      /** Takes over the import into a name. `run` imports the given parts, or else `content`. @internal */
+      readonly store?:
+        | ((run: (parts?: AsyncIterable<Uint8Array | KnownLeaf>) => Promise<Linked>) => Promise<Linked>)
+        | undefined
     }
     | { readonly kind: 'directory', readonly path: string }
     | { readonly kind: 'symlink', readonly path: string, readonly target: string }
@@ -159,6 +167,8 @@ export interface AddOptions extends PinCallOptions, KeepOptions {
   readonly maxFileLinks?: number | undefined
   /** @default false */
   readonly wrapWithDirectory?: boolean | undefined
+  /** Stores each chunk before it reads the next one, so that an interruption loses none. @internal */
+  readonly isSequential?: boolean | undefined
   /** Emit progress objects. @default false */
   readonly progress?: boolean | undefined
   /** Send blocks only to this peer's IPFS node. @default false */

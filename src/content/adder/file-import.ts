@@ -29,6 +29,9 @@ export interface FileImport {
 
 type Node = InProgressImportResult
 
+/** A raw leaf that is already stored, and is linked without being read. */
+export type KnownLeaf = Linked
+
 /** Maximum length of a symbolic link's target, in characters. */
 const maxTarget = 4096
 
@@ -58,13 +61,40 @@ export async function storeLeaf (chunk: Uint8Array, options: FileImport): Promis
     : store(dagPb.code, encodeFile(chunk, type), new UnixFS({ type, data: chunk }), options))
 }
 
-export async function importFile (content: AsyncIterable<Uint8Array>, options: FileImport): Promise<Linked> {
+/** Yields the chunks and the known leaves of a file. The bytes between two known leaves are cut by themselves. */
+async function* chunksAndLeaves (
+  content: AsyncIterable<Uint8Array | KnownLeaf>,
+  chunker: Chunker
+): AsyncGenerator<Uint8Array | KnownLeaf> {
+  const parts = content[Symbol.asyncIterator]()
+  let next = await parts.next()
+  async function* run (): AsyncGenerator<Uint8Array> {
+    for (; next.done !== true && next.value instanceof Uint8Array; next = await parts.next()) yield next.value
+  }
+  try {
+    // An empty file has one empty chunk.
+    do {
+      if (next.done === true || next.value instanceof Uint8Array) yield* chunker(run())
+      else {
+        yield next.value
+        next = await parts.next()
+      }
+    } while (next.done !== true)
+  } finally {
+    await parts.return?.()
+  }
+}
+
+export async function importFile (
+  content: AsyncIterable<Uint8Array | KnownLeaf>,
+  options: FileImport
+): Promise<Linked> {
   const { layout } = options
   let count = 0
   const leaves = async function* (): AsyncGenerator<Node> {
-    for await (const chunk of options.chunker(content)) {
+    for await (const chunk of chunksAndLeaves(content, options.chunker)) {
       count++
-      yield await storeLeaf(chunk, options)
+      yield chunk instanceof Uint8Array ? await storeLeaf(chunk, options) : { cid: chunk.cid, size: BigInt(chunk.size) }
     }
   }
   const root = await layout(leaves(), async (nodes) => {
@@ -106,14 +136,14 @@ export async function importWithAttributes (
   run: (put: PutBlock) => Promise<Linked>
 ): Promise<Linked> {
   const held: Block[] = []
-  const { size } = await run((block) => {
+  const { cid: plain, size } = await run((block) => {
     const [previous] = held.splice(0, 1, block)
     return previous && put(previous)
   })
-  const [root] = held
-  if (root === undefined) throw new Error('the import of a file stored no block')
+  // A file that consists of one known leaf has stored no block.
+  const [root = { cid: plain, bytes: new Uint8Array() }] = held
   const isLeaf = root.cid.code === raw.code
-  if (isLeaf && size > 0) await put(root)
+  if (isLeaf && root.bytes.length > 0) await put(root)
   const { Data = new Uint8Array(), Links } = isLeaf ? parentOf({ cid: root.cid, size }, size) : dagPb.decode(root.bytes)
   const bytes = dagPb.encode({ Data: concat([Data, attributes]), Links })
   const cid = await cidOf(dagPb.code, bytes)

@@ -13,7 +13,7 @@ import { chunkerNamed, chunkSizeOf } from './chunkers/chunker.ts'
 import type { CidMaker } from './cid-maker.ts'
 import { cidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
-import type { FileImport } from './file-import.ts'
+import type { FileImport, KnownLeaf } from './file-import.ts'
 import { importFile, importLink, importWithAttributes, storeLeaf } from './file-import.ts'
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
@@ -73,7 +73,7 @@ const importerOptions = (options: AddOptions, file: FileImport): ImportOptions =
     yield* files as AsyncIterable<ImportResult>
   },
   // When sharding, write blocks one at a time, because their order determines which shard each block goes into.
-  ...options.shard === true ? { blockWriteConcurrency: 1 } : {}
+  ...options.shard === true || options.isSequential === true ? { blockWriteConcurrency: 1 } : {}
 })
 
 const isDefaultHash = ({ hash = 'sha2-256' }: AddOptions): boolean => hash.toLowerCase() === 'sha2-256'
@@ -137,6 +137,13 @@ export class UnixFsImport {
    */
   async file (entry: Exclude<AddEntry, { readonly kind: 'directory' }>, attributes?: Uint8Array): Promise<Linked> {
     return await this.#withAttributes(entry, [], attributes)
+  }
+
+  /** Like `file`, for content of which some leaves are already stored. */
+  async sparseFile (parts: AsyncIterable<Uint8Array | KnownLeaf>, attributes: Uint8Array): Promise<Linked> {
+    const into = { put: this.#put, cidOf: this.#cidOf, ...this.#layout }
+    const run = async (put: PutBlock): Promise<Linked> => await importFile(parts, { ...into, put })
+    return await (attributes.length === 0 ? run(this.#put) : importWithAttributes(attributes, into, run))
   }
 
   /**

@@ -67,6 +67,7 @@ interface BuiltInMethods {
    * Returns the bytes that would be free for a version of a name if these versions of it were not stored. Only a store
    * that frees space by itself supports this.
    */
+  readonly keepUnfinished: (keep: readonly CID[], release: readonly CID[]) => void
   readonly spaceWithout: (versions: readonly CID[], options: AbortOptions) => Promise<number>
   /**
    * Replaces the known bad blocks of these DAGs with the bytes of earlier uploads or of other peers, and rejects if one
@@ -97,6 +98,7 @@ export interface PeerConnector extends BuiltInMethods {
   pinSingleBlocks: Method<'pinSingleBlocks'>
   erase: Method<'erase'>
   keepForRestore: Method<'keepForRestore'>
+  keepUnfinished: BuiltInMethods['keepUnfinished']
   emptyBin: Method<'emptyBin'>
   mayHold: Method<'mayHold'>
   isWhole: Method<'isWhole'>
@@ -158,6 +160,11 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
 
     checkStorage: async () => await ipfs.checkStorage?.(),
     syncUnpins: async () => await ipfs.syncUnpins?.(),
+    // Any other store keeps such blocks until its next garbage collection, which must not wait for their pin.
+    keepUnfinished: (keep, release) => {
+      if (builtIn.keepUnfinished !== undefined) return builtIn.keepUnfinished(keep, release)
+      for (const cid of [...keep, ...release]) ipfs.expectNoPin?.(cid)
+    },
     keepForRestore: async (...args) => await ipfs.keepForRestore?.(...args),
     swarmDisconnect: async (...args) => await ipfs.swarmDisconnect?.(...args),
     onSpace: (listener) => ipfs.onSpace?.(listener),

@@ -299,6 +299,10 @@ export interface PublishRestrictions {
    * @internal
    */
   readonly isPinRequest?: boolean | undefined
+  /** Identifies the caller, who alone can continue its unfinished uploads. @internal */
+  readonly caller?: string | undefined
+  /** Throws unless the caller may edit the name, which lets it name the leaves of the current version. @internal */
+  readonly requireEditor?: (() => void) | undefined
   /** Refuses a version that is not encrypted. @default false */
   readonly requiresEncryption?: boolean | undefined
   /** The account with the names that start with `prefix`, and its quota unless the operator has set another one. */
@@ -324,7 +328,27 @@ export interface RemoveNameOptions extends AbortOptions {
   readonly version?: string | undefined
 }
 
+/** Describes an upload. With `path`, it asks for the leaves of that file, and otherwise for those of unfinished uploads. @internal */
+export interface LeavesQuery extends
+  Pick<
+    PublishOptions & PublishRestrictions,
+    'signal' | 'chunker' | 'recipientsHash' | 'share' | 'allowKeys' | 'caller' | 'requireEditor'
+  >
+{
+  readonly path?: string | undefined
+}
+
+/** @internal */
+export interface NameLeaves {
+  readonly chunker: NameChunker
+  readonly hashes: readonly string[]
+}
+
 export interface Names {
+  /** Lists the blocks that an upload may name instead of sending them. @internal */
+  leaves?: (name: string, query: LeavesQuery) => AsyncIterable<NameLeaves>
+  /** Ends the publish with this ID, and drops the unfinished uploads of its caller. @internal */
+  cancel?: (name: string, request: string, options: Pick<LeavesQuery, 'signal' | 'caller'>) => Promise<void>
   /** Lists the names in alphabetical order. */
   list: (options?: AbortOptions & { readonly prefix?: string | undefined }) => AsyncIterable<NameSummary>
   /** Returns undefined if the name has no version. */

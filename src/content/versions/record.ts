@@ -79,7 +79,7 @@ export const encodeRecord = (
   })
 }
 
-const blockOf = (codec: number, bytes: Uint8Array): Block => ({
+export const blockOf = (codec: number, bytes: Uint8Array): Block => ({
   cid: CID.createV1(codec, create(sha256Code, sha256(bytes))),
   bytes
 })

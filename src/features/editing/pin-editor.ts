@@ -9,6 +9,7 @@ import { PlaintextWatch } from '../publishing/plaintext-watch.ts'
 import { VersionPruner } from '../publishing/pruner.ts'
 import { nameHandlers } from '../publishing/rpc-handlers.ts'
 import { nameService } from '../publishing/service.ts'
+import { unfinishedPrefix, UploadRecords } from '../publishing/unfinished/upload-records.ts'
 import { UploadQuotas } from '../publishing/upload-quota.ts'
 import { repairHere } from './copy-repair.ts'
 import { eraseHere } from './erase-here.ts'
@@ -50,7 +51,8 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
   const plaintext = new PlaintextWatch(peer.consensus.log.pinset)
   const quotas = new UploadQuotas(peer)
   const makeRoom = pruner.makeRoom.bind(pruner)
-  const names = upload && nameService({ ...peer, upload, makeRoom }, quotas, completeUnshare)
+  const unfinished = new UploadRecords(peer)
+  const names = upload && nameService({ ...peer, upload, makeRoom }, quotas, unfinished, completeUnshare)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
   const erasures = new OpenErasures(components, tasks)
@@ -66,6 +68,11 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
         'expiring the daily counts of uploads',
         expiryInterval,
         async (abort) => await quotas.expire(abort)
+      )
+      tasks.repeat(
+        'expiring unfinished uploads',
+        expiryInterval,
+        async (abort) => void await unfinished.load(unfinishedPrefix, abort)
       )
       const { scan } = timingFor(peer.options.replicationGracePeriod)
       tasks.repeat(
@@ -103,7 +110,18 @@ export const pinEditor = (editorOptions: PinEditorOptions = {}): PinEditorFactor
           for await (const each of restorePins(components, cids, { signal })) yield JSON.stringify(withPinJson(each))
         }
       },
-      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call).finally(onErased),
+      'IPFSConnector.KeepUnfinished': async ([keep = [], release = []]) => {
+        connector.keepUnfinished(keep, release)
+        return await Promise.resolve({})
+      },
+      'IPFSConnector.Erase': async (targets, call) => {
+        try {
+          return await eraseHere(components, targets, call).finally(onErased)
+        } finally {
+          // Any unfinished upload may have a part of that content.
+          await unfinished.drop(await unfinished.load(unfinishedPrefix))
+        }
+      },
       'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
       'IPFSConnector.SpaceWithout': async (cids, call) => await connector.spaceWithout(cids, call),
       'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)

@@ -13,7 +13,7 @@ import { defaultPinOptions } from '../../model/pin/pin.ts'
 export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime' | 'chunker'>
 
 /** A file has raw leaves even if it has attributes, unlike in kubo. Its bytes are then stored once for all versions. */
-const options: AddOptions = { pin: defaultPinOptions, cidVersion: 1 }
+const options: AddOptions = { pin: defaultPinOptions, cidVersion: 1, isSequential: true }
 
 /** Returns the result of `read` for the only entry of an upload. Throws unless that is a file. */
 export async function withOnlyFile<T> (
@@ -30,19 +30,28 @@ export async function withOnlyFile<T> (
   return result
 }
 
-export const importSingleFile = async (
+/** Imports an entry, which may name stored leaves. `plain` imports one that does not. */
+async function importEntry (
+  entry: Exclude<AddEntry, { readonly kind: 'directory' }>,
+  files: UnixFsImport,
+  encoded: Uint8Array,
+  plain = async (): Promise<Linked> => await files.file(entry, encoded)
+): Promise<Linked> {
+  if (entry.kind !== 'file' || entry.store === undefined) return await plain()
+  return await entry.store(async (parts) => await (parts === undefined ? plain() : files.sparseFile(parts, encoded)))
+}
+
+export async function importSingleFile (
   entries: AsyncIterable<AddEntry>,
   put: PutBlock,
   attributes: Attributes
-): Promise<Linked> =>
-  await withOnlyFile(
+): Promise<Linked> {
+  const files = new UnixFsImport({ ...options, chunker: attributes.chunker }, put, () => undefined)
+  return await withOnlyFile(
     entries,
-    async (entry) =>
-      await new UnixFsImport({ ...options, chunker: attributes.chunker }, put, () => undefined).file(
-        entry,
-        encodeAttributes(entry, attributes)
-      )
+    async (entry) => await importEntry(entry, files, encodeAttributes(entry, attributes))
   )
+}
 
 /**
  * Adds the entries to a folder, and returns its new root. File blocks go to `put`, and folder blocks to `putFolder`.
@@ -71,7 +80,8 @@ export async function importFolder (
     const encoded = encodeAttributes(entry, attributes)
     if (entry.kind === 'directory') await folder.addFolder(entry.path, encoded)
     else {
-      const file = await importFile(entry, encoded).catch((error: unknown) => DeniedError.rethrowAt(entry.path, error))
+      const file = await importEntry(entry, files, encoded, async () => await importFile(entry, encoded))
+        .catch((error: unknown) => DeniedError.rethrowAt(entry.path, error))
       await folder.addFile(entry.path, file)
     }
   }

@@ -2,16 +2,17 @@
 import * as dagPb from '@ipld/dag-pb'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
 import type { LruMap } from '../../base/collections/bounded-map.ts'
 import { FewerCopiesError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext, PeerAdderComponents } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
 import { refuseDenied } from '../../cluster/withdrawals/denials.ts'
-import type { AddedPinOptions, AddEntry } from '../../content/adder/adder.ts'
+import type { AddEntry } from '../../content/adder/adder.ts'
 import type { AdderComponents } from '../../content/adder/components.ts'
 import type { Linked, PutBlock } from '../../content/adder/directory.ts'
 import { editRefused, FolderEdit } from '../../content/adder/folder-edit.ts'
-import { SingleSink } from '../../content/adder/sinks/single-sink.ts'
+import { segmentsOf } from '../../content/adder/tree.ts'
 import { nodeOf } from '../../content/ipfs/dag/dag-walk.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
 import type { FileMetadata } from '../../content/ipfs/dag/unixfs-node.ts'
@@ -19,6 +20,7 @@ import { ancestryOf, markOf, type VersionMark } from '../../content/versions/anc
 import { rootMetadata } from '../../content/versions/attribute-settings.ts'
 import { chunkerFor, headsOf, successorOf } from '../../content/versions/history.ts'
 import type {
+  NameChunker,
   NameSettings,
   NameSource,
   NameState,
@@ -29,8 +31,8 @@ import type {
 } from '../../content/versions/names.ts'
 import { keysOf } from '../../content/versions/recipients.ts'
 import { encodeRecord, versionBlocks, versionOf } from '../../content/versions/record.ts'
+import { leavesMissing, pathBeforeMoves } from '../../content/versions/sparse-file.ts'
 import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
-import { fit } from '../../model/pin/fit.ts'
 import { keptOptions } from '../../model/pin/kept-options.ts'
 import { defaultPinOptions, isAllocatedTo, type Pin, type PinOptions, pinWith } from '../../model/pin/pin.ts'
 import { shareKey } from '../../model/pin/sharing.ts'
@@ -38,6 +40,7 @@ import { writerKey } from '../../model/pin/versions.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isHeld } from './current-holders.ts'
 import { EarlierContent } from './earlier-content.ts'
+import { earlierLeaves } from './earlier-leaves.ts'
 import type { EncryptedContentCheck } from './encrypted-content.ts'
 import { boundedEntries, checkMoves, LimitedFolder } from './folder-limits.ts'
 import { importCar } from './import-car.ts'
@@ -46,6 +49,9 @@ import type { VersionPruner } from './pruner.ts'
 import { checkShrink, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
 import { abortableEntries, blockReader, copyDag, invalidRequest, openPath } from './sources.ts'
+import { type NamedBlocks, sparseEntries } from './sparse-entries.ts'
+import { Transfer } from './transfer.ts'
+import { ResumableUpload } from './unfinished/resumable-upload.ts'
 import type { Meter } from './upload-quota.ts'
 import { addedAfter, chargeOf } from './usage.ts'
 
@@ -68,6 +74,7 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly onWritten?: (() => Promise<void>) | undefined
   /** Called with the size of each content block before it is stored. Throw from this callback to refuse the block. */
   readonly onBlock?: ((bytes: number) => void) | undefined
+  readonly resumable: ResumableUpload
   /** Set if the limits of an account apply. */
   readonly meter?: Meter | undefined
 }
@@ -87,7 +94,7 @@ export class Publication {
   readonly #base: Base | undefined
   readonly #upload: AdderComponents
   readonly #pinOptions: PinOptions
-  readonly #sink: SingleSink
+  readonly #transfer: Transfer
   readonly #put: PutBlock = (block, size) => {
     this.#request.signal.throwIfAborted()
     // An edit builds a sharded folder again as a whole, although it changes only a few shards.
@@ -96,7 +103,15 @@ export class Publication {
       this.#request.onBlock?.(block.bytes.length)
       this.#newBytes += block.bytes.length
     }
-    return this.#sink.put(block, size)
+    return this.#transfer.put(block, size)
+  }
+  /** Like `#put`, for the blocks of the files that the caller has sent. An encrypted file is recorded only as a whole. */
+  readonly #putUploaded: PutBlock = (block, size) => {
+    const [{ resumable, encryption }, putting] = [this.#request, this.#put(block, size)]
+    if (block.cid.code === raw.code && encryption.recipientsHash === undefined) {
+      resumable.add({ cid: block.cid, size: block.bytes.length })
+    }
+    return putting
   }
   /** The blocks of the base version that an edit has read to open its folders. */
   readonly #baseFolders = new Set<string>()
@@ -114,7 +129,7 @@ export class Publication {
   /** Throws if the request would be refused, so that the client need not upload its content first. */
   constructor (components: PublicationComponents, request: PublicationRequest, base: Base | undefined) {
     const { hidden } = settingsFor(base?.state, request)
-    const { name, size, signal, replicationFactorMin = 0, replicationFactorMax = 0 } = request
+    const { name, replicationFactorMin = 0, replicationFactorMax = 0 } = request
     const given = { ...defaultPinOptions, name: versionPrefix + name, replicationFactorMin, replicationFactorMax }
     const upload: AdderComponents = this.#upload = components.upload()
     this.#components = components
@@ -122,29 +137,26 @@ export class Publication {
     this.#base = base
     this.#check = request.share === true ? new SharedContentCheck(name, hidden, request.allowKeys) : undefined
     this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
-    // Prefer the current holders while they respond and have space, because versions can share blocks only on the same peer.
-    const allocate: AdderComponents['allocate'] = (options, fitOf) => {
-      const userAllocations =
-        base?.pin.allocations.filter((peer) => components.isEligible(peer) && (fitOf?.(peer) ?? fit.free) < fit.short)
-          ?? []
-      return upload.allocate({ ...options, userAllocations }, fitOf)
-    }
-    const awaitedCopies = request.allowFewerCopies === true ? 1 : undefined
-    this.#sink = new SingleSink({ ...upload, allocate, awaitedCopies }, { pin: this.#pinOptions, size }, signal)
+    this.#transfer = new Transfer(components, upload, {
+      ...request,
+      pin: this.#pinOptions,
+      holders: base?.pin.allocations ?? []
+    })
   }
 
   /** Sends the content to the holders of the new version. */
   async store (source: NameSource): Promise<Linked> {
     const { name, share, signal, encryption, meter } = this.#request
     if (source.kind === 'path') return await this.#storePath(source.path)
-    const given = abortableEntries(source.entries, signal)
-    const checked = (entries: typeof given) =>
-      encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
-    if (source.kind === 'car') return await this.#storeCar(given)
+    const sent = abortableEntries(source.entries, signal)
+    if (source.kind === 'car') return await this.#storeCar(sent)
     const chunker = chunkerFor(this.#base?.state, { ...this.#request, recipientsHash: encryption.recipientsHash })
     const attributes = { ...this.#request, chunker }
+    const given = sparseEntries(sent, this.#namedBlocks(source, chunker))
+    const checked = (entries: typeof given) =>
+      encryption.recipientsHash === undefined ? entries : encryption.entries(entries)
     if (source.kind === 'file') {
-      return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#put, attributes)
+      return await importSingleFile(checked(this.#check?.withoutKeys(given) ?? given), this.#putUploaded, attributes)
     }
     const folder = source.kind === 'edit' ? await this.#openBase(source) : new FolderEdit()
     const earlier = new EarlierContent({
@@ -167,7 +179,7 @@ export class Publication {
     const content = await importFolder(
       limited ?? folder,
       this.#check?.entries(entries) ?? entries,
-      this.#put,
+      this.#putUploaded,
       attributes
     )
     this.#entries = limited?.entries
@@ -191,6 +203,34 @@ export class Publication {
 
   #addedAfter (state: NameState | undefined, size: number): number {
     return addedAfter(state, size, this.#reliesOnBase ? this.#newBytes : size)
+  }
+
+  #namedBlocks (source: NameSource, chunker: NameChunker): NamedBlocks {
+    const [components, { resumable, encryption, meter, requireEditor, signal }] = [this.#components, this.#request]
+    return {
+      isEncrypted: encryption.recipientsHash !== undefined,
+      upload: resumable,
+      earlierOf: async (given) => {
+        requireEditor?.()
+        if (source.kind === 'folder') throw leavesMissing()
+        const { state } = await this.#relyOnBase().catch(() =>
+          Promise.reject(signal.aborted ? signal.reason : leavesMissing())
+        )
+        const path = source.kind === 'edit' ? pathBeforeMoves(given, source.move) : ''
+        return await earlierLeaves(components, state.current, { path, chunker, signal })
+      },
+      onNamed: ({ cid, size }, kind) => {
+        refuseDenied(components.withdrawals.records, { cid })
+        if (kind === 'earlier') return
+        meter?.countKept(size)
+        this.#newBytes += size
+      },
+      readerFor: (path) =>
+        source.kind === 'file' || this.#check?.checkOf(segmentsOf(path).join('/')) === undefined
+          ? undefined
+          : async (cid) =>
+            await blockReader(components, cid)(cid, { signal }).catch(() => Promise.reject(leavesMissing()))
+    }
   }
 
   async #storeCar (entries: AsyncIterable<AddEntry>): Promise<Linked> {
@@ -287,9 +327,9 @@ export class Publication {
     return await this.#write({ ...wanted, storesMode, storesMtime }, state)
   }
 
-  /** Ends the transfer, if it is still running. */
-  async close (): Promise<void> {
-    await this.#sink.abort(new Error('no version was written'))
+  /** Ends the transfer, if it is still running. With `keeps`, the next upload of the caller can name its blocks. */
+  async close (keeps: boolean): Promise<void> {
+    await this.#transfer.close(keeps)
   }
 
   /**
@@ -302,11 +342,11 @@ export class Publication {
     if (pin === undefined || (min && min !== pin.replicationFactorMin) || (max && max !== pin.replicationFactorMax)) {
       return false
     }
-    const { allocations } = this.#sink
+    const { allocations } = this.#transfer
     if (allocations.length === 0) return true
     const isHolder = (peer: PeerId): boolean => isAllocatedTo(pin, peer)
     if (!allocations.some(isHolder)) return this.#reliesOnBase || await isHeld(this.#components, pin, { signal })
-    const { delivered = [] } = await this.#finishWith(versionBlocks(pin.metadata[recordKey] ?? '', version)) ?? {}
+    const { delivered = [] } = await this.#transfer.finish(versionBlocks(pin.metadata[recordKey] ?? '', version)) ?? {}
     const holders = delivered.filter(isHolder)
     if (holders.length === 0) {
       throw new PinRefusedError('no holder of the current version stored the content. Try again')
@@ -369,8 +409,8 @@ export class Publication {
       throw new PinRefusedError('the record of the version exceeds its limits. Use another name')
     }
     await store.batch([{ type: 'put', key: lastNumberKey(name), value: new TextEncoder().encode(`${record.number}`) }])
-    const delivery = await this.#finishWith(blocks)
-    const allocated = { ...pin, allocations: this.#sink.allocations }
+    const delivery = await this.#transfer.finish(blocks)
+    const allocated = { ...pin, allocations: this.#transfer.allocations }
     let committed: Pin | undefined
     try {
       await this.#upload.pin(allocated, {
@@ -391,15 +431,5 @@ export class Publication {
         await this.#request.onWritten?.()
       }
     }
-  }
-
-  /**
-   * Sends the version's record and root, and ends the transfer. The root must come last, because holders protect an
-   * upload from garbage collection until its last block is pinned.
-   */
-  async #finishWith ({ record, root }: ReturnType<typeof versionBlocks>): Promise<AddedPinOptions['delivery']> {
-    await this.#sink.put(record)
-    await this.#sink.put(root)
-    return await this.#sink.flush()
   }
 }

@@ -77,7 +77,7 @@ const nanoseconds = codec((value, at) => {
 })
 const entryJson = struct(
   {
-    kind: choice(['file', 'directory', 'symlink', 'end']),
+    kind: choice(['file', 'sparse', 'directory', 'symlink', 'end']),
     path: text,
     target: text,
     mode: optional(integer),
@@ -95,7 +95,9 @@ async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<Add
     const { kind, target, ...entry } = entryJson.decode(parseJson(part.json), 'entry')
     if (kind === 'end') return
     part = await next()
-    yield kind === 'file' ? { ...entry, kind, content: content() } : { ...entry, kind, target }
+    yield kind === 'file' || kind === 'sparse'
+      ? { ...entry, kind: 'file', content: content(), ...kind === 'sparse' && { isSparse: true } }
+      : { ...entry, kind, target }
   }
 }
 

@@ -28,7 +28,8 @@ export async function* publishParts (
   for await (const entry of source.kind === 'path' ? [] : source.entries) {
     const { kind, path, mode, mtimeNs } = entry
     yield described({
-      kind,
+      // A server up to 0.7.0 refuses this kind.
+      kind: kind === 'file' && entry.isSparse === true ? 'sparse' : kind,
       path,
       mode,
       mtimeNs: mtimeNs?.toString(),

@@ -3,15 +3,15 @@ import { CID } from 'multiformats/cid'
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { abortWith, startTimer } from '../../base/async/signals.ts'
 import { LruMap } from '../../base/collections/bounded-map.ts'
-import type { AbortOptions } from '../../base/component.ts'
+import { type AbortOptions, errorText } from '../../base/component.ts'
 import { formatCount } from '../../base/encoding/counts.ts'
-import { CodedError } from '../../base/error-codes.ts'
+import { CodedError, type ErrorCode, errorCodeOf } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Purpose } from '../../cluster/freshness/policy.ts'
 import { catchUp, requireWriter } from '../../cluster/pins/bulk.ts'
 import { targetsOfVersion } from '../../cluster/withdrawals/withdrawals.ts'
 import type { VersionMark } from '../../content/versions/ancestry.ts'
-import { currentFirst } from '../../content/versions/history.ts'
+import { chunkerFor, currentFirst } from '../../content/versions/history.ts'
 import type {
   Names,
   NameSource,
@@ -23,11 +23,14 @@ import type {
 import { nameNotFound } from '../../content/versions/names.ts'
 import { nameReader } from '../../content/versions/reader.ts'
 import { parseName, versionPrefix } from '../../content/versions/syntax.ts'
+import { offeredLeaves } from './earlier-leaves.ts'
 import { EncryptedContentCheck } from './encrypted-content.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { requireHeads, requireUpdate, validateOptions } from './publish-rules.ts'
-import { invalidRequest, timedEntries } from './sources.ts'
+import { invalidRequest, observedEntries, timedEntries } from './sources.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
+import { keptLinks, ResumableUpload } from './unfinished/resumable-upload.ts'
+import { scopePrefix, UploadRecords } from './unfinished/upload-records.ts'
 import { type Meter, stallTimeout, type UploadQuotas } from './upload-quota.ts'
 
 /** The number of names whose last version is remembered. The next version of any other name starts a new line. */
@@ -42,6 +45,29 @@ type CompleteUnshare = (
   abort: AbortOptions
 ) => Promise<{ readonly unconfirmed: readonly string[], readonly failure: string | undefined }>
 
+interface RunningPublish extends Pick<PublishRestrictions, 'caller'> {
+  readonly name: string
+  readonly request: string
+  /** The bytes of content that it has stored. */
+  bytes: number
+  /** Ends it, and resolves once it has ended. */
+  readonly cancel: () => Promise<void>
+}
+
+/** The failures that are no verdict on the content, so that its blocks are kept for the next attempt. */
+const interruptions = new Set<ErrorCode | undefined>([
+  'heads_changed',
+  'leaves_missing',
+  'peer_unreachable',
+  'ipfs_unreachable',
+  'no_leader',
+  'stopping',
+  'timeout'
+])
+
+/** The number of hashes in one line of `leaves`. */
+const hashesPerLine = 1024
+
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
   const version = state?.versions.find((each) => each.request === request)
@@ -51,6 +77,7 @@ function earlierResult (state: NameState | undefined, request: string): PublishR
 export function nameService (
   components: PublicationComponents,
   quotas: UploadQuotas,
+  unfinished: UploadRecords,
   completeUnshare: CompleteUnshare
 ): Names {
   const { withdrawals, freshness, consensus: { log } } = components
@@ -58,8 +85,7 @@ export function nameService (
   const locks = new KeyedLock()
   const turns = new UpdateTurns(components.clock, components.self.toString())
   const written = new LruMap<string, VersionMark>(rememberedNames)
-  /** The content that each running publish has stored. */
-  const running = new Set<{ readonly name: string, readonly request: string, bytes: number }>()
+  const running = new Set<RunningPublish>()
 
   /**
    * Locks a name, and runs `change` with its latest state. The lock is held until the writes of `change` are visible in
@@ -117,7 +143,13 @@ export function nameService (
     const unlink = abortWith(ended, options.signal)
     const { signal } = ended
     let publication: Publication | undefined
-    const progress = { name, request, bytes: 0 }
+    const closed = Promise.withResolvers<void>()
+    const cancel = async (): Promise<void> => {
+      ended.abort(new Error('the publish was cancelled'))
+      await closed.promise
+    }
+    const progress = { name, request, caller: options.caller, bytes: 0, cancel }
+    let [isCut, keeps] = [false, false]
     const onBlock = (bytes: number): void => {
       meter?.count(bytes)
       progress.bytes += bytes
@@ -148,6 +180,8 @@ export function nameService (
       requireHeads(state, options)
       // The rules for a path depend on its content, so they apply once it is resolved.
       if (source.kind !== 'path') await encryption.require(state)
+      const prefix = scopePrefix(name, options)
+      const resumable = new ResumableUpload(components, unfinished, prefix, await unfinished.load(prefix, { signal }))
       const started = publication = new Publication(
         components,
         {
@@ -157,19 +191,22 @@ export function nameService (
           written,
           onBlock,
           meter,
+          resumable,
           onWritten: async () => await share?.complete({ signal })
         },
         base
       )
       const onStall = (): void =>
         ended.abort(invalidRequest('upload', 'sent nothing for a minute. Check the connection, and try again'))
+      const watched = (entries: Parameters<typeof timedEntries>[0]) =>
+        observedEntries(
+          meter === undefined
+            ? entries
+            : timedEntries(entries, () => startTimer(components.clock, stallTimeout, onStall)),
+          () => isCut = true
+        )
       const content = await started.store(
-        meter === undefined || source.kind === 'path'
-          ? source
-          : {
-            ...source,
-            entries: timedEntries(source.entries, () => startTimer(components.clock, stallTimeout, onStall))
-          }
+        source.kind === 'path' ? source : { ...source, entries: watched(source.entries) }
       )
       // The computer may have slept during the upload.
       if (isUnattended) await requireUnattended({ share: options.share, signal })
@@ -187,9 +224,22 @@ export function nameService (
           }
         )
       return await (meter?.commit(started.chargeOf(content), write) ?? write())
+    } catch (error) {
+      keeps = isCut || signal.aborted || interruptions.has(errorCodeOf(error))
+      throw error
     } finally {
+      try {
+        await publication?.close(keeps)
+        if (publication !== undefined && source.kind !== 'path' && !keeps) await unfinished.dropFor(name, options)
+        // Unfinished uploads count against the quota, but never cause a refusal.
+        if (meter !== undefined && options.quota !== undefined) {
+          await unfinished.trim(options.quota.prefix, meter.room())
+        }
+      } catch (error) {
+        components.log.warn('failed to update the record of an unfinished upload:', errorText(error))
+      }
       running.delete(progress)
-      await publication?.close()
+      closed.resolve()
       unlink()
       ended.abort(null)
     }
@@ -211,11 +261,31 @@ export function nameService (
         ?? await quotas.run(quota, { ...options, isEdit: source.kind === 'edit' }, run)
     },
 
+    async *leaves (given, query) {
+      const [name, { path, signal }] = [parseName(given), query]
+      if (path !== undefined) query.requireEditor?.()
+      const state = await reader.get(name, { signal })
+      const chunker = chunkerFor(state, query)
+      const hashes = path === undefined
+        ? Array.from(keptLinks(await unfinished.load(scopePrefix(name, query), { signal })), ([hash]) => hash)
+        : await offeredLeaves(components, state, { path, chunker, signal })
+      do yield { chunker, hashes: hashes.splice(-hashesPerLine) }
+      while (hashes.length > 0)
+    },
+
+    cancel: async (given, request, { caller }) => {
+      const name = parseName(given)
+      await [...running].find((each) => each.name === name && each.request === request && each.caller === caller)
+        ?.cancel()
+      await unfinished.dropFor(name, { caller })
+    },
+
     progress: (name, request) =>
       [...running].find((each) => each.name === name && each.request === request)?.bytes ?? 0,
 
     remove: async (name, { version, isLimited, signal } = {}) =>
       await locked(parseName(name), 'remove', { signal }, async (state) => {
+        if (version === undefined) await unfinished.dropFor(parseName(name))
         if (state === undefined) throw nameNotFound(name)
         const removed = state.versions.filter(({ cid }) => version === undefined || cid === version)
           .sort(currentFirst).reverse()

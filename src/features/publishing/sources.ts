@@ -129,3 +129,14 @@ async function* watched<T> (source: AsyncIterable<T>, watch: () => () => void): 
 /** Starts a timer whenever an upload waits for its client. `start` returns the function that cancels the timer. */
 export const timedEntries = (entries: Entries | Iterable<AddEntry>, start: () => () => void): Entries =>
   wrapStreams(entries, (stream) => watched(stream, start))
+
+/** Calls `onFailure` if one of the streams that the client supplies fails, as it does when the connection is lost. */
+export const observedEntries = (entries: Entries | Iterable<AddEntry>, onFailure: () => void): Entries =>
+  wrapStreams(entries, async function* (stream) {
+    try {
+      yield* stream
+    } catch (error) {
+      onFailure()
+      throw error
+    }
+  })

@@ -53,6 +53,10 @@ export interface Meter {
   readonly adds: () => void
   /** Counts bytes against the limits. Call it before storing them. */
   readonly count: (bytes: number) => void
+  /** Counts the bytes of an earlier, unfinished upload, which the daily limit has already counted. */
+  readonly countKept: (bytes: number) => void
+  /** Returns the bytes of the quota that no version and no other upload uses. */
+  readonly room: () => number
   /**
    * Adds a version that counts as `charge` bytes to the owner's usage, and runs `write`. `write` must not resolve until the version
    * is in the pinset.
@@ -212,6 +216,8 @@ export class UploadQuotas {
           checkDaily(bytes)
           this.#today(account).bytes += bytes
         },
+        countKept: (bytes) => reserve(received += bytes),
+        room: () => maxBytes - account.stored - account.reserved + reserved,
         commit: async (charge, write) =>
           await this.#locks.run(prefix, async () => {
             reserve(charge)

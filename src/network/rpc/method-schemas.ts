@@ -222,6 +222,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Pinset.Named': method('unary', str, list(bytes, maxNamedPins)),
   'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
+  'IPFSConnector.KeepUnfinished': method('unary', list(list(cid, 100), 2), empty, { maxArgument: 128 * kib }),
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),
   'IPFSConnector.HasContent': method('unary', list(dagRoot, 100), list(str, 100), { maxArgument: 128 * kib }),
   'IPFSConnector.Erase': method('unary', list(list(dagRoot), maxErased), list(str, maxErased), {
@@ -236,6 +237,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Names.Heads': method('unary', str, list(str)),
   // The argument limit is large because the first message of an edit lists all paths to remove.
   'Names.Publish': method('stream', publishPart, publishReply, { maxArgument: 8 * mib }),
+  'Names.Leaves': method('stream', list(str, 2), str),
+  'Names.Cancel': method('unary', list(str, 2), empty),
   'Names.Remove': method('unary', list(str, 2), list(str)),
   'Names.Unshare': method('unary', str, list(str)),
   'Removals.List': method('stream', int, str),

@@ -239,6 +239,8 @@ export interface RpcMethods {
    * wait for those pins. Supported only by peers that set `verifies` in their ping.
    */
   'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
+  /** pinswarm servers since 0.8.0: takes the roots of unfinished uploads to keep for a day, and those to release. */
+  'IPFSConnector.KeepUnfinished': Unary<ReadonlyArray<readonly CID[]>, Empty>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
@@ -264,6 +266,10 @@ export interface RpcMethods {
   'Names.Heads': Unary<string, readonly string[]>
   /** Publishes a version, and sends one reply. */
   'Names.Publish': Stream<PublishPart, PublishReply>
+  /** Since 0.8.0: takes a name and a query as JSON, and lists the blocks that an upload may name, as JSON. */
+  'Names.Leaves': Stream<readonly string[], string>
+  /** Since 0.8.0: takes a name and the ID of a publish, and drops the caller's unfinished uploads. */
+  'Names.Cancel': Unary<readonly string[], Empty>
   /** Takes a name and optionally a version, and returns the removed versions as JSON. */
   'Names.Remove': Unary<readonly string[], readonly string[]>
   /** Stops sharing a name. Returns, as JSON, the versions that were shared until now. */
@@ -384,6 +390,7 @@ export const rpcPolicy = {
   'Withdrawals.Get': 'open',
   'Withdrawals.Put': 'trusted',
   'IPFSConnector.ExpectNoPin': 'trusted',
+  'IPFSConnector.KeepUnfinished': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',
   'Cluster.RecoverAllLocal': 'trusted',
@@ -412,6 +419,8 @@ export const rpcPolicy = {
   'Names.Ready': 'trusted',
   'Names.Heads': 'trusted',
   'Names.Publish': 'trusted',
+  'Names.Leaves': 'trusted',
+  'Names.Cancel': 'trusted',
   'Names.Remove': 'trusted',
   'Names.Unshare': 'trusted',
   'Removals.List': 'trusted',

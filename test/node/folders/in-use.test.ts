@@ -90,7 +90,8 @@ it('reads a changed or replaced file once more, and no other one', async () => {
   disk.beforeOpen.set(at('sub/saved'), (count) => count === 1 && rmSync(at('sub/saved')))
   disk.beforeOpen.set(at('z'), () => writeFileSync(at('sub/saved'), 'new'))
   await person.publish()
-  expect(['a', 'other', 'sub/b'].map((path) => disk.opens(at(path)))).toEqual([2, 1, 2])
+  // For a small file, the count includes the check of whether it has only grown.
+  expect(['a', 'other', 'sub/b'].map((path) => disk.opens(at(path)))).toEqual([2, 1, 3])
   disk.reset()
   expect(await stored()).toEqual(person.files)
   expect(person.files).toMatchObject({ 'sub/b': 'x', 'sub/saved': 'new' })

@@ -156,6 +156,8 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   nameContentPath: request('GET /names/$NAME/content/a'),
   nameBlock: request('GET /names/$NAME/block?links=0'),
   nameBlocks: request('POST /names/$NAME/blocks', { links: ['0'] }),
+  nameLeaves: request('GET /names/$NAME/leaves?path=/a'),
+  nameCancel: request('DELETE /names/$NAME/leaves'),
   account: asUser('GET /account'),
   accountFiles: asUser('GET /account/files'),
   accountErase: asUser('POST /account/erase'),

@@ -22,6 +22,7 @@ import {
   type PublishOptions
 } from '../../../src/content/versions/names.ts'
 import { checkRecipients, entriesOfKeylessEdit } from '../../../src/content/versions/recipients.ts'
+import { leavesJson, leavesQueryJson } from '../../../src/content/versions/sparse-file.ts'
 import { parseName } from '../../../src/content/versions/syntax.ts'
 import { publishedVersionJson, versionJson } from '../../../src/content/versions/version-json.ts'
 import { endPart, publishParts } from '../../../src/features/publishing/publish-encoder.ts'
@@ -142,6 +143,14 @@ export function tabNames (peer: ClusterPeer): Names {
         throw failure(error, isSent)
       }
     },
+    async *leaves (name, { signal, ...query }) {
+      const request = [parseName(name), JSON.stringify(leavesQueryJson.encode(query))]
+      for await (const line of rpc.stream(await findServer({ signal }), 'Names.Leaves', [request], { signal })) {
+        yield leavesJson.decode(parseJson(line), 'leaves')
+      }
+    },
+    cancel: async (name, request, options) =>
+      void await rpc.call(await findServer(options), 'Names.Cancel', [parseName(name), request], options),
     remove: async (name, options = {}) => {
       const target = [parseName(name), ...options.version === undefined ? [] : [options.version]]
       return await changedBy(rpc.call(await findServer(options), 'Names.Remove', target, options), true)

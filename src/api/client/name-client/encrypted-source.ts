@@ -1,13 +1,13 @@
 /** Encrypts the files of a new version in the caller's process or tab, before they reach any transport. */
-import { chunksOf } from '../../../base/async/stream-chunks.ts'
 import type { AbortOptions } from '../../../base/component.ts'
 import type { Encryption } from '../../../content/encryption/cipher.ts'
 import type { NameSource } from '../../../content/versions/names.ts'
-import type { Content, UploadEntry } from '../../multipart/writer.ts'
+import type { UploadEntry } from '../../multipart/writer.ts'
 import { sizeOf } from '../add-input.ts'
 import { blobOf } from '../media/blobs.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
 import { checkReadable, DerivedContent, type UploadEntries } from '../requests/upload.ts'
+import { contentChunks, digestOfContent } from '../sparse/sparse-content.ts'
 import { checkNameCipher } from './version-paths.ts'
 
 /** The options of `NameClient.publish`. */
@@ -27,20 +27,19 @@ export type SourcePublisher = (
   options?: NamePublishOptions
 ) => ReturnType<NameCalls['publish']>
 
-async function* plaintextOf (content: Content): AsyncGenerator<Uint8Array> {
-  if (content instanceof Uint8Array) yield content
-  else yield* content instanceof Blob ? chunksOf(content.stream()) : content
-}
-
 function encryptedEntry (entry: UploadEntry, encryption: Encryption): UploadEntry {
   if (entry.kind !== 'file') return entry
   const bytes = sizeOf([entry])
-  const read = (): AsyncIterable<Uint8Array> => encryption.encrypt(plaintextOf(entry.content))
+  const read = (): AsyncIterable<Uint8Array> => encryption.encrypt(contentChunks(entry.content))
   const content = bytes === undefined
     ? read()
     : new DerivedContent(entry.content, encryption.sizeOf({ files: 1, bytes }), read)
+  const { content: original } = entry
+  const plaintext = original instanceof Blob || original instanceof Uint8Array
+    ? { digest: async () => await digestOfContent(original) }
+    : undefined
   // The source URL is dropped, because the server could download the plaintext from it.
-  return { ...entry, source: undefined, content }
+  return { ...entry, source: undefined, content, plaintext }
 }
 
 async function* encryptedStream (entries: UploadEntries, encryption: Encryption): AsyncGenerator<UploadEntry> {

@@ -18,6 +18,8 @@ import { visitKept, visitStored } from '../embedded/gc/visit-stored.ts'
 import { type Bin, binLifetime } from './bin.ts'
 
 export interface CollectionComponents extends GcComponents {
+  /** Yields the roots of unfinished uploads. Their blocks are garbage that is deleted only if the other garbage is too little. */
+  readonly unfinished: () => Iterable<Root>
   readonly bin: Bin
   /** Yields the roots that have no pin record, but whose stored blocks are not garbage. */
   readonly inUse: (options: AbortOptions) => AsyncIterable<Root & { readonly isPin?: boolean }>
@@ -115,12 +117,12 @@ export async function collect (
      * Returns the total size of the blocks that are neither marked as in use nor in `spared`. If there is a goal, also
      * deletes these blocks.
      */
-    const sweepAll = async (spared?: FingerprintSet): Promise<number> => {
+    const sweepAll = async (...spared: readonly FingerprintSet[]): Promise<number> => {
       let total = 0
       await forEachConcurrently(storage.all(), concurrency, async (cid) => {
         options.signal?.throwIfAborted()
         const key = blockKey(cid)
-        if (sweep.has(key) || spared?.has(key) === true) return
+        if (sweep.has(key) || spared.some((keys) => keys.has(key))) return
         const size = await storedSize(storage, cid)
         if (goal === undefined || await sweep.remove(key, () => storage.delete(cid)).catch(skip)) total += size
       })
@@ -128,8 +130,22 @@ export async function collect (
     }
     let since = bin.now - binLifetime
     const { removals, blocks } = await measureBin(components, marked, since, options)
-    const garbage = await sweepAll(blocks)
+    const unfinished = { keys: new FingerprintSet(), bytes: 0 }
+    for (const root of components.unfinished()) {
+      await visitStored(storage, root, async (cid) => {
+        const key = blockKey(cid)
+        if (sweep.has(key) || blocks.has(key) || unfinished.keys.has(key)) return
+        unfinished.keys.add(key)
+        const size = await storedSize(storage, cid)
+        unfinished.bytes += size
+      }, options)
+    }
+    const garbage = await sweepAll(blocks, unfinished.keys)
     let freed = goal === undefined ? 0 : garbage
+    if (goal !== undefined && freed < goal.bytes && unfinished.bytes > 0) {
+      freed += await sweepAll(blocks)
+      unfinished.bytes = 0
+    }
     const evicted = goal === undefined ? 0 : countEvictions(removals, goal, freed, bin.now)
     const last = removals[evicted - 1]
     if (last !== undefined) {
@@ -139,7 +155,13 @@ export async function collect (
     }
     // Ignore errors, which can occur on a full disk. Leftover bin entries are harmless, because they protect no blocks.
     await bin.forget(since).catch(() => {})
-    return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted, failure }
+    return {
+      garbage: (goal === undefined ? garbage : 0) + unfinished.bytes,
+      bin: bytesOf(removals.slice(evicted)),
+      freed,
+      evicted,
+      failure
+    }
   })
 }
 

@@ -60,6 +60,8 @@ export class ServerConnector extends HeliaConnector {
    * maps to the time at which its protection ends, measured as the store's total running time (`Bin.now`).
    */
   readonly #holds: RootValues
+  /** The roots of unfinished uploads, which are kept while there is space. The values are times like those of `#holds`. */
+  readonly #unfinished: RootValues
   readonly #collection: CollectionComponents
   readonly #collector: Collector
   readonly #fit: FitCheck
@@ -81,15 +83,24 @@ export class ServerConnector extends HeliaConnector {
     this.#losses = new Losses(store, () => this.#bin.now)
     this.#bin = new Bin(store, clock)
     this.#holds = new RootValues(store, 'held/')
+    this.#unfinished = new RootValues(store, 'unfinished/')
     const gc = this.gcComponents(true)
-    this.#collection = { ...gc, storage: linksOnly(gc.storage), bin: this.#bin, inUse: (abort) => this.#inUse(abort) }
+    this.#collection = {
+      ...gc,
+      storage: linksOnly(gc.storage),
+      bin: this.#bin,
+      inUse: (abort) => this.#inUse(abort),
+      unfinished: () => this.#unexpired(this.#unfinished)
+    }
     this.#collector = new Collector({
       ...this.#collection,
       // Stop protecting the uploads that no longer need it. If the check fails or times out, they stay protected.
       prepare: async (abort) =>
         await withTimeout(clock, pruneTimeout, abort, (limited) => this.pending.prune(this.clusterPins, limited))
           .catch(() => {}),
-      hasProtections: () => this.#hasUnrecorded || this.#holds.size > 0 || [...this.#collection.uploads()].length > 0,
+      hasProtections: () =>
+        this.#hasUnrecorded || this.#holds.size + this.#unfinished.size > 0
+        || [...this.#collection.uploads()].length > 0,
       onStat: (stat) => this.#announceSpace(stat),
       clock,
       log: logger.forComponent('helia'),
@@ -107,7 +118,13 @@ export class ServerConnector extends HeliaConnector {
   }
 
   override async start (options?: AbortOptions): Promise<void> {
-    await Promise.all([this.#bin.load(), this.#holds.load(), this.#fit.load(), this.#losses.load()])
+    await Promise.all([
+      this.#bin.load(),
+      this.#holds.load(),
+      this.#unfinished.load(),
+      this.#fit.load(),
+      this.#losses.load()
+    ])
     await this.#unclaimed.exist()
     await super.start(options)
     this.#collector.start()
@@ -116,7 +133,7 @@ export class ServerConnector extends HeliaConnector {
   override async stop (): Promise<void> {
     this.tasks.abort(new Error('the IPFS node has stopped'))
     await this.#collector.idle()
-    await this.#bin.saveTime(this.#holds.size > 0).catch(() => {})
+    await this.#bin.saveTime(this.#holds.size + this.#unfinished.size > 0).catch(() => {})
     await super.stop()
   }
 
@@ -264,6 +281,25 @@ export class ServerConnector extends HeliaConnector {
     await visitStored(storage, root, (cid) => guard.visited(blockKey(cid)), options)
   }
 
+  /** Keeps the blocks of unfinished uploads for a day unless their space is needed, or stops doing so. @internal */
+  keepUnfinished (keep: readonly CID[], release: readonly CID[]): void {
+    for (const cid of [...keep, ...release]) {
+      this.pending.expectNoPin(cid)
+      this.uploads.forget(cid)
+    }
+    if (keep.length > 0) this.#bin.saveTime(true).catch(() => {})
+    for (const cid of keep) this.#unfinished.set(cid, this.#bin.now + day)
+    for (const cid of release) this.#unfinished.delete(cid)
+    this.#collector.released()
+  }
+
+  *#unexpired (roots: RootValues): Generator<Root> {
+    for (const [cid, until] of roots.entries()) {
+      if (until > this.#bin.now) yield { cid, maxDepth: -1 }
+      else if (roots.get(cid) === until) roots.delete(cid)
+    }
+  }
+
   #hold (cid: CID, duration: number): void {
     // The saved running time may be very old. After a crash, the hold would otherwise last that much longer.
     this.#bin.saveTime(true).catch(() => {})
@@ -275,10 +311,7 @@ export class ServerConnector extends HeliaConnector {
    * peer needs but has not recorded yet. Skips pins that were refused for lack of space.
    */
   async *#inUse (options: AbortOptions): AsyncGenerator<Root & { readonly isPin?: boolean }> {
-    for (const [cid, until] of this.#holds.entries()) {
-      if (until > this.#bin.now) yield { cid, maxDepth: -1 }
-      else if (this.#holds.get(cid) === until) this.#holds.delete(cid)
-    }
+    yield* this.#unexpired(this.#holds)
     this.#hasUnrecorded = false
     for await (const pin of this.#unrecorded(options)) {
       if (this.#fit.isRefused(pin.cid)) continue
@@ -368,7 +401,10 @@ export class ServerConnector extends HeliaConnector {
   }
 
   async erase (roots: readonly Root[], options: AbortOptions = {}): Promise<readonly ErasedContent[]> {
-    for (const { cid } of roots) {
+    // Any unfinished upload may have a part of that content.
+    const all = [...roots, ...this.#unexpired(this.#unfinished)]
+    for (const { cid } of all) {
+      this.#unfinished.delete(cid)
       this.#holds.delete(cid)
       this.pending.pinned(cid)
       this.uploads.forget(cid)
@@ -376,7 +412,7 @@ export class ServerConnector extends HeliaConnector {
     return await this.#collector.exclusive(options, async (abort) => {
       await this.#collection.storage.audit?.(abort)
       if (await this.#unclaimed.exist()) { for (const root of roots) await this.#unclaimed.claim(root, abort) }
-      return await erase(this.#collection, roots, abort)
+      return (await erase(this.#collection, all, abort)).slice(0, roots.length)
     }).finally(() => this.#collector.released())
   }
 }

@@ -88,7 +88,11 @@ export const restTable: readonly Row[] = [
   row([...open, 'open: local page', ...users, ...uploaders], 'GET /account, GET /account/files'),
   row([...open, ...users, ...uploaders], 'POST /account/erase'),
   // Questions that precede an upload.
-  row([...writers('pin'), 'open: local page', ...uploaders], 'GET /names/:name/check, GET /rewards/enabled'),
+  row(
+    [...writers('pin'), 'open: local page', ...uploaders],
+    'GET /names/:name/check, GET /names/:name/leaves, GET /rewards/enabled'
+  ),
+  row([...writers('pin'), ...uploaders], 'DELETE /names/:name/leaves'),
   // Adding and retrying.
   row(
     [...writers('pin')],

@@ -96,11 +96,13 @@ export class PendingUploads {
   }
 
   /**
-   * Returns the content that garbage collection must keep: the block keys of each upload. For an upload from before the
-   * last restart, the keys are unknown, so its possible roots are returned instead.
+   * Returns the content that garbage collection must keep: the block keys of each upload, which are unknown after a
+   * restart, and its possible roots, which can also link to blocks that were stored before it.
    */
   content (): ReadonlyArray<FingerprintSet | CID> {
-    return [...this.#all()].flatMap<FingerprintSet | CID>(({ keys, roots }) => keys ?? cidsOf(roots))
+    return [...this.#all()].flatMap<FingerprintSet | CID>((
+      { keys, roots }
+    ) => [...keys === undefined ? [] : [keys], ...cidsOf(roots)])
   }
 
   #all (): ReadonlySet<PendingUpload> {

@@ -13,6 +13,7 @@ import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
 import type { ClusterPeer } from '../../../../../src/cluster/peer.ts'
 import { encryptionTo } from '../../../../../src/content/encryption/age.ts'
+import { ageHeader } from '../../../../../src/content/encryption/cipher.ts'
 import { hiddenPath, type NameCipher } from '../../../../../src/content/encryption/hidden-names.ts'
 import { createNameCipher } from '../../../../../src/content/encryption/name-cipher.ts'
 import { serveApi } from '../../../http/serve-api.ts'
@@ -89,9 +90,10 @@ export async function vault ({ hidesNames = false } = {}) {
   }
   /** Returns the number of times that the server opens a file during `act`. */
   async function filesOpened (act: () => Promise<unknown>): Promise<number> {
-    const spy = vi.spyOn(peer as ClusterPeer, 'content')
+    const spy = vi.spyOn(tools.connector, 'blockGet')
     await act()
-    const { length } = spy.mock.settledResults.filter((each) => each.type === 'fulfilled' && each.value.kind === 'file')
+    const { length } = spy.mock.settledResults
+      .filter((each) => each.type === 'fulfilled' && Buffer.from(each.value).indexOf(ageHeader) === 0)
     spy.mockRestore()
     return length
   }

@@ -234,3 +234,31 @@ it('cancels and suspends the background passes during ipfs gc', async () => {
   await store.wait()
   expect(all).toHaveBeenCalledTimes(3)
 })
+
+it('keeps an unfinished upload for a day, but gives its space away before that of the bin', async () => {
+  const store = await TestStore.open(10 * size, { gcInterval: 3_600_000 })
+  for (const each of [a, b, c]) await store.upload(each)
+  store.ipfs.keepUnfinished([a.pin.cid, b.pin.cid], [c.pin.cid])
+  store.ipfs.keepUnfinished([], [b.pin.cid])
+  await store.restart()
+  await store.wait(day / 2)
+  expect([await store.has(a, b, c), (await store.space()).free]).toEqual([[true, false, false], 10 * size])
+  await store.wait(day)
+  expect(await store.has(a)).toEqual([false])
+
+  const small = await TestStore.open(2 * size)
+  await small.add(b)
+  await small.remove(b)
+  await small.upload(a)
+  small.ipfs.keepUnfinished([a.pin.cid], [])
+  await small.add(c)
+  expect(await small.has(a, b, c)).toEqual([false, true, true])
+})
+
+it('erases the unfinished uploads together with any content', async () => {
+  const store = await TestStore.open(10 * size)
+  await store.upload(a)
+  store.ipfs.keepUnfinished([a.pin.cid], [])
+  expect(await store.run(store.ipfs.erase([b.pin]))).toHaveLength(1)
+  expect(await store.has(a)).toEqual([false])
+})
