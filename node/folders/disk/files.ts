@@ -2,7 +2,7 @@
  * Turns files and directories on disk into upload entries, reading them on demand. Small files are read in a single
  * call, which makes uploading thousands of them cheap.
  */
-import { createHash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 import {
   type BigIntStats,
   closeSync,
@@ -95,19 +95,18 @@ export async function* digesting (
   chunks: AsyncIterable<Uint8Array>,
   onEnd: (digest: string) => void
 ): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256')
+  const running = createHash('sha256')
   let size = 0
   for await (const chunk of chunks) {
     advanced()
-    hash.update(chunk)
+    running.update(chunk)
     size += chunk.length
     yield chunk
   }
-  onEnd(`${size}:${hash.digest('base64url')}`)
+  onEnd(`${size}:${running.digest('base64url')}`)
 }
 
-export const digestOfBytes = (bytes: Uint8Array): string =>
-  `${bytes.length}:${createHash('sha256').update(bytes).digest('base64url')}`
+export const digestOfBytes = (bytes: Uint8Array): string => `${bytes.length}:${hash('sha256', bytes, 'base64url')}`
 
 export async function digestOf (chunks: AsyncIterable<Uint8Array>): Promise<string> {
   let result = ''

@@ -1,10 +1,10 @@
 /** Names the temporary entries of downloads, and recognizes those that an interrupted download has left behind. */
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { lstatSync, readdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { codeOf } from '../../system/files.ts'
 
-const uniquePart = (): string => `${process.pid}-${randomBytes(6).toString('hex')}.partial`
+const uniquePart = (): string => `${process.pid}-${randomUUID().slice(-12)}.partial`
 const entryPrefix = '.pinswarm-'
 
 /** Returns a temporary name in a folder. An entry gets its final name only when it is complete. */

@@ -1,11 +1,14 @@
 /** Writes a UnixFS file or directory as a TAR archive in the POSIX (pax) format. */
 import type { CID } from 'multiformats/cid'
+import { inPackets } from '../../base/async/packets.ts'
 import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import type { BlockSource } from '../../content/ipfs/dag/block-source.ts'
-import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
-import { readContent } from '../../content/ipfs/dag/content-reader.ts'
+import { directoryLinks } from '../../content/ipfs/dag/content-reader.ts'
+import { fileContent } from '../../content/ipfs/dag/file-content.ts'
 import { isWindowsFolderMode } from '../../content/ipfs/dag/folder-mode.ts'
+import { readAhead } from '../../content/ipfs/dag/pending-steps.ts'
+import { type FolderLink, unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
 import { ApiError } from '../errors.ts'
 import type { EntryFilter } from './entry-filter.ts'
 
@@ -13,6 +16,8 @@ const recordSize = 512
 /** The largest number that fits the 11 octal digits of the size and time fields. */
 const maxNumber = 8 ** 11 - 1
 const maxPathLength = 4096
+/** Each request of the gateway may hold a chunk of this size, however many requests there are. */
+const packetBytes = 16_384
 const typeFlags = { file: '0', symlink: '2', directory: '5', extended: 'x' } as const
 
 interface Header {
@@ -71,28 +76,50 @@ function checkName (name: string, parent: string): void {
   }
 }
 
+/** Yields the links of a folder, and starts to read the blocks of the next ones. */
+async function* prefetched (links: AsyncIterable<FolderLink>, read: BlockSource): AsyncGenerator<FolderLink> {
+  const waiting: FolderLink[] = []
+  for await (const link of links) {
+    read.prefetch(link.cid)
+    if (waiting.push(link) > readAhead) yield* waiting.splice(0, 1)
+  }
+  yield* waiting
+}
+
+/** Describes an entry without the bytes of its block, which must not stay in memory while the client is slow. */
+function outlineOf (cid: CID, block: Uint8Array) {
+  const node = unixFsNode(cid, block)
+  if (node.kind === 'symlink') return { kind: node.kind, target: node.target, ...node.metadata }
+  if (node.kind === 'directory' || node.kind === 'shard') return { kind: 'directory' as const, node, ...node.metadata }
+  const [only, ...others] = node.kind === 'file' && node.bytes.length === 0 ? node.parts : []
+  const size = node.kind === 'file' ? node.size : BigInt(node.bytes.length)
+  // A small file with attributes has one leaf, which can be read without this block.
+  return { kind: 'file' as const, part: only && others.length === 0 ? only : { cid, size }, ...node.metadata }
+}
+
 async function* entriesOf (
-  node: ContentNode,
+  cid: CID,
   path: string,
   read: BlockSource,
   defaultTime: number,
   filter: EntryFilter | undefined
 ): AsyncGenerator<Uint8Array> {
-  const { kind, mtime = defaultTime } = node
-  const size = kind === 'file' ? Number(node.size) : 0
-  const stored = kind === 'directory' && isWindowsFolderMode(node.mode) ? undefined : node.mode
+  const entry = await read.map(cid, (block) => outlineOf(cid, block))
+  const { kind, mtime = defaultTime } = entry
+  const size = kind === 'file' ? Number(entry.part.size) : 0
+  const stored = kind === 'directory' && isWindowsFolderMode(entry.mode) ? undefined : entry.mode
   // Drop setuid, setgid and sticky bits.
   const mode = (stored ?? (kind === 'file' ? 0o644 : 0o755)) & 0o777
-  yield headerOf({ path, kind, size, mode, mtime, target: kind === 'symlink' ? node.target : '' })
+  yield headerOf({ path, kind, size, mode, mtime, target: kind === 'symlink' ? entry.target : '' })
   if (kind === 'file') {
-    yield* node.content()
+    yield* fileContent(entry.part, { start: 0n, end: entry.part.size }, read, {})
     yield padding(size)
   } else if (kind === 'directory') {
-    for await (const { name, cid } of node.entries()) {
-      const below = await filter?.(name, cid)
+    for await (const { name, cid: child } of prefetched(directoryLinks(entry.node, read, {}), read)) {
+      const below = await filter?.(name, child)
       if (filter !== undefined && below === undefined) continue
       checkName(name, path)
-      yield* entriesOf(await readContent(cid.toString(), read), `${path}/${name}`, read, defaultTime, below)
+      yield* entriesOf(child, `${path}/${name}`, read, defaultTime, below)
     }
   }
 }
@@ -113,6 +140,6 @@ export async function* tarFile (
   { name = cid.toString(), mtime = 0, filter }: TarOptions = {}
 ): AsyncGenerator<Uint8Array> {
   checkName(name, '')
-  yield* entriesOf(await readContent(cid.toString(), read), name, read, mtime, filter)
+  yield* inPackets(entriesOf(cid, name, read, mtime, filter), packetBytes)
   yield new Uint8Array(2 * recordSize)
 }

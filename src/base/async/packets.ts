@@ -1,10 +1,8 @@
 /** Joins the small chunks of a stream, because each write to a socket has a high fixed cost. */
 import { concat } from '../encoding/bytes.ts'
 
-const packetBytes = 65_536
-
-/** Yields the same bytes in chunks of at least 64 KiB, apart from the last one. It also yields that one before an error. */
-export async function* inPackets (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Yields the same bytes in chunks of at least `packetBytes`, apart from the last one. It also yields that one before an error. */
+export async function* inPackets (chunks: AsyncIterable<Uint8Array>, packetBytes = 65_536): AsyncGenerator<Uint8Array> {
   const waiting: Uint8Array[] = []
   let size = 0
   try {

@@ -3,11 +3,14 @@
  * collection run concurrently. Blocks are remembered by fingerprint, so an unneeded block may rarely be kept until a
  * restart. A needed block is always kept.
  */
+import { CID } from 'multiformats/cid'
 import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
 
 export interface Protection {
   /** Protects a block from garbage collection until `done` is called. */
   readonly visited: (key: string) => void
+  /** Protects a whole DAG without a walk. Returns false if that is too late, because a collection is running. */
+  readonly coversDag: (root: CID) => boolean
   readonly done: () => void
 }
 
@@ -28,16 +31,29 @@ export class GcGuard {
   readonly #sweeps = new Set<FingerprintSet>()
   readonly #removing = new Map<string, Promise<boolean>>()
 
+  readonly #covered = new Set<readonly CID[]>()
+  /** The number of blocks that collections have begun to delete. */
+  removals = 0
+
+  /** Returns the roots of the DAGs that `coversDag` protects. A collection must mark their blocks. */
+  covered (): readonly CID[] {
+    return [...this.#covered].flat()
+  }
+
   /** Protects the blocks that one pin visits, until `done` is called. */
   protect (): Protection {
     const keys = new FingerprintSet()
+    const roots: CID[] = []
     this.#walks.add(keys)
+    this.#covered.add(roots)
     return {
       visited: (key) => {
         keys.add(key)
         this.visited(key)
       },
+      coversDag: (root) => this.#sweeps.size === 0 && roots.push(root) > 0,
       done: () => {
+        this.#covered.delete(roots)
         this.#walks.delete(keys)
       }
     }
@@ -70,6 +86,7 @@ export class GcGuard {
         while (this.#removing.has(key)) await this.deleted(key)
         // A sweep that has ended must not delete blocks, because it is no longer told which blocks are in use.
         if (kept.has(key) || !this.#sweeps.has(kept)) return false
+        this.removals++
         const removing = remove()
         this.#removing.set(key, removing)
         try {

@@ -169,6 +169,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       check: this.#check,
       fetcher: this.fetcher,
       uploads: this.uploads,
+      clock,
       onPinned: (cid) => this.pinned(cid),
       measures,
       put: (block) => this.put(block),

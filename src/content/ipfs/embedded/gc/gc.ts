@@ -82,7 +82,7 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   const { records, app, uploads, awaited, depthOf, markIncomplete, recovery } = components
   const markStored = async (cid: CID): Promise<void> =>
     await visitKept(components, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
-  for (const upload of uploads()) {
+  for (const upload of [...uploads(), ...components.guard.covered()]) {
     if (upload instanceof FingerprintSet) sweep.keepAll(upload)
     else await markUpload(components, upload, sweep, options)
   }

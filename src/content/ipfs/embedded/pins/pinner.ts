@@ -1,6 +1,7 @@
 /** Fetches the blocks of a pin into the embedded store, and then records the pin. */
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../../../base/collections/bounded-map.ts'
+import type { Clock } from '../../../../base/component.ts'
 import type { Measures } from '../../../../base/observations/measures.ts'
 import { blockKey, isSupportedCodec } from '../../../../model/blocks/block.ts'
 import type { Block, PinProgressOptions } from '../../../../model/blocks/connector.ts'
@@ -13,6 +14,7 @@ import type { BlockFetcher } from '../fetch/block-fetcher.ts'
 import { SharedFetches } from '../fetch/shared-fetches.ts'
 import type { GcGuard, Protection } from '../gc-guard.ts'
 import type { Uploads } from '../uploads/uploads.ts'
+import { CheckedFolders } from './checked-folders.ts'
 import type { PinCheck } from './pin-check.ts'
 import type { PinRecords } from './pin-records.ts'
 
@@ -23,6 +25,7 @@ export interface PinnerComponents {
   readonly check: PinCheck
   readonly fetcher: BlockFetcher
   readonly uploads: Uploads
+  readonly clock: Clock
   /** Called once a root has a pin record, which protects all of its blocks from garbage collection. */
   readonly onPinned: (cid: CID) => void
   readonly measures: Measures
@@ -55,12 +58,14 @@ interface Fetched {
 
 export class Pinner {
   readonly #components: PinnerComponents
+  readonly #checked: CheckedFolders
   readonly #shared = new SharedFetches()
   /** The recently pinned roots whose fetch has hashed all blocks. */
   readonly #hashed = new LruMap<string, true>(1024)
 
   constructor (components: PinnerComponents) {
     this.#components = components
+    this.#checked = new CheckedFolders(components)
   }
 
   async pin (pin: Pin, options: PinProgressOptions & FetchHooks): Promise<void> {
@@ -153,12 +158,14 @@ export class Pinner {
     options: PinProgressOptions & FetchHooks,
     isRepair: boolean
   ): Promise<Fetched> {
-    const { fetcher, uploads, pinTimeout, concurrency } = this.#components
+    const { storage, fetcher, uploads, pinTimeout, concurrency } = this.#components
     const progress = new ProgressWatch(pin.cid, pinTimeout, options.signal)
     const { pace } = options
     let [blocks, bytes] = [0, 0]
     let unsupported: UnsupportedCodecError | undefined
     let isHashed = true
+    const mayTrust = !isRepair && pin.maxDepth < 0 && storage.hasAtomicBlocks?.() === true
+    const checked = mayTrust ? this.#checked.walk(pin.cid, protection, () => blocks) : undefined
     const onBytes = (isQueued?: boolean): void => {
       progress.moved(isQueued)
       options.onBytes?.()
@@ -189,6 +196,7 @@ export class Pinner {
         { signal, onBytes, onUnavailable, pace },
         (wanted) => fetcher.forPin(pin, cid, wanted, options.onFetched)
       )
+      checked?.onRead(cid, block)
       if (onRoot !== undefined) {
         progress.pause()
         await onRoot(block, protection.visited)
@@ -204,10 +212,12 @@ export class Pinner {
         concurrency: pace === undefined ? concurrency : 1,
         signal: progress.signal,
         onVisit: protection.visited,
+        skips: checked?.skips,
+        onFinished: checked && ((nodes) => unsupported ?? checked.onFinished?.(nodes)),
         onBlock: (_, block) => count(block.length)
       })
       progress.signal.throwIfAborted()
-      return { unsupported, isHashed }
+      return { unsupported, isHashed: isHashed && checked?.hasSkipped() !== true }
     } finally {
       progress.clear()
     }
