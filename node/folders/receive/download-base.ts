@@ -186,11 +186,22 @@ export class DownloadBase {
     this.#store.flushed.add(this.#relative(path))
   }
 
+  /** Returns true if the base has a file with this CID. */
+  hasFile (cid: string): boolean {
+    return this.#recordedPath(cid) !== undefined
+  }
+
   /** Returns the path of a local file that had this CID when it was recorded. */
   pathWith (cid: string): string | undefined {
-    this.#paths ??= new Map(Array.from(this.#store.record.base, ([path, entry]) => [entry.cid, path]))
-    const path = this.#paths.get(cid)
+    const path = this.#recordedPath(cid)
     return path === undefined ? undefined : join(this.#root, path)
+  }
+
+  #recordedPath (cid: string): string | undefined {
+    this.#paths ??= new Map(
+      this.#store.record.base.entries().flatMap(([path, entry]) => entry.isFolder ? [] : [[entry.cid, path]])
+    )
+    return this.#paths.get(cid)
   }
 
   /** Returns true if the base has this CID for a local path. */

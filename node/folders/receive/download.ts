@@ -68,7 +68,7 @@ export interface DownloadOptions extends ContentOptions {
   readonly platform?: NodeJS.Platform
 }
 
-type Reader = Pick<EntryReader, 'source' | 'read'>
+type Reader = Pick<EntryReader, 'source' | 'read' | 'list'>
 type NodeOf<Kind> = Extract<ReadNode, { readonly kind: Kind }>
 const shown = ({ relative, name }: Entry): string => relative || name
 
@@ -221,6 +221,7 @@ class Download {
     if (placed === undefined) return
     base?.addFolder(placed.slot.path)
     const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
+    const isFile = (cid: string): boolean => base?.hasFile(cid) === true
     const repetitions = new Map<string, number>()
     for (const { name, cid, type, size } of listed) {
       this.#failed.signal.throwIfAborted()
@@ -242,10 +243,8 @@ class Download {
         hasWindowsModes,
         size: type === 'symlink' ? undefined : Number(size)
       }
-      if (type !== 'directory') yield child
-      else {
-        yield* this.#write(await this.#reader.source.node(source, { signal: this.#failed.signal, timeout: 0 }), child)
-      }
+      if (type === 'directory') yield* this.#write(await this.#reader.list(child, this.#failed.signal, isFile), child)
+      else yield child
     }
     await listing
     this.#folders.push([shown(entry), placed.slot.path, metadata, received])

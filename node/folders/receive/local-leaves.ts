@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mapConcurrently } from '../../../src/base/async/concurrently.ts'
+import { mapInOrder } from '../../../src/base/async/concurrently.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
 import { buzhash } from '../../../src/content/adder/chunkers/buzhash.ts'
 import { type FilePart, type UnixFsNode, unixFsNode } from '../../../src/content/ipfs/dag/unixfs-node.ts'
@@ -38,13 +38,11 @@ export async function* partsOfFile (
     ...part,
     at: (end += Number(part.size)) - Number(part.size)
   }))
-  const read = async (part: PlacedPart): Promise<UnixFsNode> => {
+  const read = async (part: PlacedPart): Promise<readonly [PlacedPart, UnixFsNode]> => {
     const found = await find?.(part, parts)
-    return found === undefined ? unixFsNode(part.cid, await download(part.cid)) : { kind: 'raw', bytes: found }
+    return [part, found === undefined ? unixFsNode(part.cid, await download(part.cid)) : { kind: 'raw', bytes: found }]
   }
-  for await (const outcome of mapConcurrently(placed, window, read)) {
-    if ('error' in outcome) throw outcome.error
-    const { item: { cid, size, at }, value: node } = outcome
+  for await (const [{ cid, size, at }, node] of mapInOrder(placed, read, window)) {
     if (node.kind === 'raw' && node.bytes.length === Number(size)) yield node.bytes
     else if (node.kind === 'file' && node.size === size && depth < maxDepth) {
       yield* partsOfFile(node, download, find, { start: at, depth: depth + 1 })

@@ -1,9 +1,7 @@
 /** `get --update`, which brings an existing file or folder to the state of the stored content. */
-import { CID } from 'multiformats/cid'
 import { renameSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { toArray } from '../../../src/base/async/to-array.ts'
-import { formatCid } from '../../../src/base/encoding/cid-text.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Decryption } from '../../../src/content/encryption/cipher.ts'
 import { peek } from '../../client/content-source.ts'
@@ -159,10 +157,8 @@ export async function updateInPlace (
     mayOverwrite: overwrite,
     isDryRun,
     base,
-    wasEqual: ({ path: file, stats }, { relative, cid }) => {
-      const known = cache.lookUp({ path: file, relative, kind: 'file' }, stampOf(stats))
-      return known !== undefined && formatCid(known.cid) === cid
-    }
+    wasEqual: ({ path: file, stats }, { relative, cid }) =>
+      cache.holds({ path: file, relative, kind: 'file' }, stampOf(stats), cid)
   }
   const updater = new Updater(path, {
     ...events,
@@ -170,7 +166,7 @@ export async function updateInPlace (
     base,
     trash,
     decide: async (local, entry) => await decide(copies, local, entry, rules),
-    onUnchanged: (_, { relative, cid }) => cache.replace(relative, { cid: CID.parse(cid), size: 0 })
+    onUnchanged: (_, { relative, cid }) => cache.setText(relative, cid)
   })
   try {
     const options = {

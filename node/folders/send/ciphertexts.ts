@@ -5,7 +5,9 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { identity } from 'multiformats/hashes/identity'
+import { maxBlocks } from '../../../src/api/definitions/backup.ts'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
+import { Semaphore } from '../../../src/base/async/semaphore.ts'
 import type { Linked } from '../../../src/content/adder/directory.ts'
 import { nodeAt, StoredNode } from '../../../src/content/versions/merge/nodes.ts'
 import type { NameVersion } from '../../../src/content/versions/names.ts'
@@ -77,10 +79,14 @@ export async function findCiphertexts (
     if (!files.has(path)) missing.getOrInsert(digest, []).push(path)
   }
 
+  // Many files are handled at a time, so that their first blocks travel in batches, but only a few are read.
+  const reads = new Semaphore(8)
+
   /** Returns the path under which the base has the bytes of a file. */
   async function recordedPath (file: Found): Promise<string | undefined> {
     if (!sizes.has(sizeOf(file))) return undefined
-    const digest = await digestOfFile(file.path, signal).catch(orChanged)
+    await reads.acquire()
+    const digest = await digestOfFile(file.path, signal).catch(orChanged).finally(() => reads.release())
     if (digest === undefined) return undefined
     content.log.add(file.relative, digest)
     return entries.get(file.relative)?.digest === digest ? file.relative : missing.get(digest)?.shift()
@@ -116,7 +122,7 @@ export async function findCiphertexts (
     }
   }
 
-  await forEachConcurrently([...files.values()], 8, async (file) => {
+  await forEachConcurrently([...files.values()], maxBlocks, async (file) => {
     const linked = await find(file)
     if (linked !== undefined) found.set(file.relative, { cid: linked.cid, size: linked.size })
     onBytes(linked?.size ?? sizeOf(file))

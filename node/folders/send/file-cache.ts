@@ -178,6 +178,19 @@ export class FileCache {
     return known
   }
 
+  /** Like `lookUp`, but returns true if the file is known to have this CID. Otherwise `setText` can store its CID. */
+  holds (file: Found, stamp: string | undefined, cid: string): boolean {
+    const known = stamp === undefined ? undefined : this.lookUp(file, stamp)
+    if (known === undefined) return false
+    if (formatCid(known.cid) !== cid) this.#reading.add(file.relative)
+    return !this.#reading.has(file.relative)
+  }
+
+  /** Like `set`, for a caller that needs no size. */
+  setText (relative: string, cid: string): void {
+    if (this.#reading.has(relative)) this.set(relative, { cid: CID.parse(cid), size: 0 })
+  }
+
   /** Returns true if a file with this stamp need not be read. */
   has (relative: string, stamp: string | undefined): boolean {
     return stamp !== undefined && this.#known.has(keyOf(relative, stamp))
@@ -197,7 +210,7 @@ export class FileCache {
   /** Stores another CID for a file that was looked up, and that has since been found to have that content. */
   replace (relative: string, linked: Linked): void {
     const key = this.#keys.get(relative)
-    if (key === undefined || this.#current.get(key)?.cid.equals(linked.cid) === true) return
+    if (key === undefined) return
     this.#current.set(key, linked)
     this.#isChanged = true
   }

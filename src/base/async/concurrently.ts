@@ -56,9 +56,10 @@ const maxRequests = 16
 /** Like `mapConcurrently`, but yields plain results in input order, and throws when it reaches a failed item. */
 export async function* mapInOrder<I, O> (
   items: Iterable<I> | AsyncIterable<I>,
-  work: (item: I) => Promise<O>
+  work: (item: I) => Promise<O>,
+  limit = maxRequests
 ): AsyncGenerator<O> {
-  for await (const outcome of mapConcurrently(items, maxRequests, work)) {
+  for await (const outcome of mapConcurrently(items, limit, work)) {
     if ('error' in outcome) throw outcome.error
     yield outcome.value
   }

@@ -15,6 +15,9 @@ export interface Change {
 
 export type ChangeCounts = Readonly<Record<Change['change'], number>>
 
+/** The number of entries whose first blocks are requested together, which lets a client fetch them in one batch. */
+const readAhead = 128
+
 /** The content of one tree at a path: the entries of a folder, `file`, or undefined if the path does not exist. */
 type Side = Entries | 'file' | undefined
 
@@ -37,7 +40,8 @@ export async function* changesBetween (before: TreeNode | undefined, after: Tree
     if (names.length === 0) return
     const children = mapInOrder(
       names,
-      async (name) => [pathBelow(path, name), await open(from?.get(name)), await open(to?.get(name))] as const
+      async (name) => [pathBelow(path, name), await open(from?.get(name)), await open(to?.get(name))] as const,
+      readAhead
     )
     for await (const child of children) yield* compare(...child)
   }

@@ -38,8 +38,8 @@ export async function storedAliases (
 }
 
 /**
- * Returns the CIDs that a stored file gets from `add` and from `publish`, whose defaults differ. It reads the file for
- * each. Returns none for a folder, or if no reachable machine has the root block.
+ * Returns the CIDs that a stored file gets from `add` and from `publish` with each of its chunkers. It reads the file
+ * for each. Returns none for a folder, or if no reachable machine has the root block.
  */
 export async function defaultCids (
   components: ClusterReaderComponents,
@@ -49,9 +49,9 @@ export async function defaultCids (
   const file = await readContent(cid.toString(), clusterReader(components, { allocations: [] }), { signal })
     .catch(() => signal?.throwIfAborted())
   const cids: CID[] = []
-  for (const cidVersion of [0, 1] as const) {
+  for (const params of [{ cidVersion: 0 }, { cidVersion: 1 }, { cidVersion: 1, chunker: 'buzhash' }] as const) {
     if (file?.kind !== 'file') break
-    const hashing = new UnixFsImport({ pin: defaultPinOptions, cidVersion }, () => undefined, () => undefined)
+    const hashing = new UnixFsImport({ pin: defaultPinOptions, ...params }, () => undefined, () => undefined)
     cids.push((await hashing.file({ kind: 'file', path: '', content: file.content() })).cid)
   }
   return cids

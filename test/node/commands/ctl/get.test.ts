@@ -242,11 +242,16 @@ async function downloadTree (root: Stored, path: string, name: string, platform:
       }
   const node = async (cid: string) => await Promise.resolve({ ...nodeOf(JSON.parse(cid) as Stored), cid })
   const read: EntryReader['read'] = async ({ cid }, _, use) => await use(await node(cid))
-  return await download({ source: { node }, read }, JSON.stringify(root), path, {
-    signal: new AbortController().signal,
-    name,
-    platform
-  })
+  return await download(
+    { source: { node }, read, list: async ({ cid }) => await node(cid) },
+    JSON.stringify(root),
+    path,
+    {
+      signal: new AbortController().signal,
+      name,
+      platform
+    }
+  )
 }
 
 test('on Windows, saves every file of any tree once, inside the target, under a valid name', async () => {
