@@ -2,7 +2,8 @@
  * Sends the API requests for published names. Explains the error of a peer that does not support names, and retries a
  * publish request that got no response.
  */
-import { nameCalls, type PublishCallOptions } from '../../src/api/client/names.ts'
+import { nameCalls } from '../../src/api/client/names.ts'
+import type { PublishCallOptions } from '../../src/api/client/publish-options.ts'
 import type { UploadEntries } from '../../src/api/client/requests/upload.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { backoffTime } from '../../src/base/async/backoff.ts'

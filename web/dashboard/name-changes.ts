@@ -4,7 +4,7 @@
  */
 import type { UploadEntry } from '../../src/api/client.ts'
 import { encrypting } from '../../src/api/client/name-client/encrypted-source.ts'
-import type { PublishCallOptions } from '../../src/api/client/names.ts'
+import type { PublishCallOptions } from '../../src/api/client/publish-options.ts'
 import { newRequestId } from '../../src/api/client/requests/request-id.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { commitChange } from '../../src/content/versions/commit.ts'

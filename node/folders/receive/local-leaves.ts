@@ -1,5 +1,5 @@
 /** Assembles a stored file from its blocks, and takes them from a local file where that has the same bytes. */
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'

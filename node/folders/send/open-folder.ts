@@ -1,5 +1,5 @@
 /** Opens a local file or folder for a publish: reads its record, applies the options, and lists its entries. */
-import type { PublishCallOptions } from '../../../src/api/client/names.ts'
+import type { PublishCallOptions } from '../../../src/api/client/publish-options.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { chunkerFor } from '../../../src/content/versions/history.ts'
 import { nodeAt } from '../../../src/content/versions/merge/nodes.ts'

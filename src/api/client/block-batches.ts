@@ -1,5 +1,5 @@
 /** Combines concurrent requests for single blocks, because a request costs much more than a small block. */
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { Semaphore } from '../../base/async/semaphore.ts'
 import { nextTurn } from '../../base/async/turns.ts'
 import type { AbortOptions } from '../../base/component.ts'

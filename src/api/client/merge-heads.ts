@@ -18,7 +18,7 @@ import {
   type PublishResult
 } from '../../content/versions/names.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
-import type { PublishCallOptions } from './names.ts'
+import type { PublishCallOptions } from './publish-options.ts'
 import type { UploadEntries } from './requests/upload.ts'
 
 export interface MergeAccess {

@@ -5,7 +5,7 @@ import { asObject, asText } from '../../base/encoding/go/json.ts'
 import { listOf } from '../../base/encoding/json-codec.ts'
 import { errorCodeOf, parseErrorCode } from '../../base/error-codes.ts'
 import { lacksEncryption, lacksHiddenNames, lacksMoves, lacksRestore } from '../../base/foreign-errors.ts'
-import { type NameCipher, withPlainNames } from '../../content/encryption/hidden-names.ts'
+import { withPlainNames } from '../../content/encryption/hidden-names.ts'
 import { keepEverything, settingsOf } from '../../content/versions/history.ts'
 import type {
   Names,
@@ -25,33 +25,12 @@ import { clientOf } from './client-of.ts'
 import { hiddenSource } from './hidden-source.ts'
 import type { JsonClient } from './json-client.ts'
 import { checkedSource, encryptionUnsupported } from './name-check.ts'
-import type { OnUpload } from './requests/counted-body.ts'
+import type { PublishCallOptions } from './publish-options.ts'
 import { newRequestId } from './requests/request-id.ts'
 import { valueOf } from './requests/responses.ts'
 import { decoded, requestOf } from './requests/route-call.ts'
 import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from './requests/upload.ts'
 import { publishSparse, type SendUpload } from './sparse/sparse-upload.ts'
-
-export interface PublishCallOptions extends PublishOptions {
-  /** Reports the progress of the upload. */
-  readonly onUpload?: OnUpload | undefined
-  /**
-   * Hides the paths and link targets, and sets `nameKey`. Create it with `createNameCipher` from `pinswarm/age` for a
-   * new encrypted name, and with `openNameCipher` for a name that has a `nameKey`.
-   * @default the file names are visible
-   */
-  readonly nameCipher?: NameCipher | undefined
-  /** Sends every byte, even those that the current version or an interrupted upload has. @default false */
-  readonly full?: boolean | undefined
-  /** Opens a source that is a stream again. @internal */
-  readonly reopen?: (() => NameSource<UploadEntries>) | undefined
-  /** Returns true if an abort is an interruption, whose blocks the server should keep. @internal */
-  readonly keepsOnAbort?: (() => boolean) | undefined
-  /** Lets a later process name the encrypted files of this upload. @default that of `nameCipher` @internal */
-  readonly resumeSecret?: string | undefined
-  /** True if the caller has just read the name, and found it unencrypted. This saves a request. @internal */
-  readonly isPlainName?: boolean | undefined
-}
 
 export interface NameCalls extends Omit<Names, 'publish'> {
   publish: (name: string, source: NameSource<UploadEntries>, options?: PublishCallOptions) => Promise<PublishResult>

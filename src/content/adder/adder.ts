@@ -6,8 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
-import type { Linked } from './directory.ts'
-import type { KnownLeaf } from './file-import.ts'
+import type { KnownLeaf, Linked } from './linked.ts'
 
 /** Reports which peers received the blocks of the content that is about to be pinned. */
 export interface Delivery {

@@ -4,7 +4,6 @@
  */
 import * as dagPb from '@ipld/dag-pb'
 import { murmur3128 } from '@multiformats/murmur3'
-import type { CID } from 'multiformats/cid'
 import { yieldEvery } from '../../base/async/turns.ts'
 import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
@@ -12,14 +11,10 @@ import { DecodeError } from '../../base/errors.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { noAttributes } from './attributes.ts'
 import type { CidMaker } from './cid-maker.ts'
+import type { Linked } from './linked.ts'
 import type { NodeLink } from './pb-node.ts'
 import { encodeDirectory } from './pb-node.ts'
 
-/** The target of a directory link. `size` is the cumulative size in bytes. */
-export interface Linked {
-  readonly cid: CID
-  readonly size: number
-}
 /**
  * Stores a block. If it returns a promise, the caller must await it before storing the next block. `size` is the total
  * size of the block and its descendants, if known.

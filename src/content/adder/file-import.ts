@@ -13,7 +13,8 @@ import { InvalidValueError } from '../../base/errors.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { looksHidden } from '../encryption/hidden-names.ts'
 import type { CidMaker } from './cid-maker.ts'
-import type { Linked, PutBlock } from './directory.ts'
+import type { PutBlock } from './directory.ts'
+import type { KnownLeaf, Linked } from './linked.ts'
 import { encodeFile } from './pb-node.ts'
 
 export interface FileImport {
@@ -28,9 +29,6 @@ export interface FileImport {
 }
 
 type Node = InProgressImportResult
-
-/** A raw leaf that is already stored, and is linked without being read. */
-export type KnownLeaf = Linked
 
 /** Maximum length of a symbolic link's target, in characters. */
 const maxTarget = 4096

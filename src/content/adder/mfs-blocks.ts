@@ -5,8 +5,9 @@
  * file under its CID.
  */
 import type { AddOptions } from './adder.ts'
-import type { DirectoryWriter, Linked } from './directory.ts'
+import type { DirectoryWriter } from './directory.ts'
 import { putDirectory } from './directory.ts'
+import type { Linked } from './linked.ts'
 
 export class MfsBlocks {
   readonly #writer: DirectoryWriter

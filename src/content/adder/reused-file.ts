@@ -12,8 +12,8 @@ import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 import { maxChunkSize } from './chunkers/buzhash.ts'
 import { chunkSizeOf } from './chunkers/chunker.ts'
-import type { Linked } from './directory.ts'
 import { type FileImport, parentOf } from './file-import.ts'
+import type { Linked } from './linked.ts'
 
 type Chunks = AsyncIterable<Uint8Array>
 

@@ -1,8 +1,8 @@
 /** Fast path for single-chunk files. Most files are this small, and need no chunker, layout or importer. */
 import * as dagPb from '@ipld/dag-pb'
 import * as raw from 'multiformats/codecs/raw'
-import type { Linked } from './directory.ts'
 import type { FileImport } from './file-import.ts'
+import type { Linked } from './linked.ts'
 import { encodeFile } from './pb-node.ts'
 
 /** Returns the block for a file. Its bytes are a copy, so the caller's buffer can change after they have been hashed. */

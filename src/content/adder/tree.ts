@@ -1,8 +1,9 @@
 /** Holds the directories of an add operation in memory until all their entries are known. */
 import { DecodeError, InvalidValueError } from '../../base/errors.ts'
 import { DeniedError } from '../../model/blocks/denial.ts'
-import type { DirectoryWriter, Linked } from './directory.ts'
+import type { DirectoryWriter } from './directory.ts'
 import { putDirectory } from './directory.ts'
+import type { Linked } from './linked.ts'
 
 export interface Folder extends Map<string, Linked | Folder> {
   attributes?: Uint8Array

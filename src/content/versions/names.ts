@@ -39,8 +39,9 @@ export interface RetentionSettings {
 }
 
 /** The ways to cut the files of a name into blocks. With `buzhash`, inserted bytes change only the blocks around them. */
-export const nameChunkers = ['size-262144', 'buzhash'] as const
-export type NameChunker = typeof nameChunkers[number]
+export type NameChunker = 'size-262144' | 'buzhash'
+/** @internal */
+export const nameChunkers: readonly NameChunker[] = ['size-262144', 'buzhash']
 
 /** The settings of a name. A new version inherits any setting that the publish request omits. */
 export interface NameSettings extends RetentionSettings, AttributeSettings {

@@ -30,7 +30,8 @@ import { requireHeads, requireUpdate, validateOptions } from './publish-rules.ts
 import { invalidRequest, observedEntries, timedEntries } from './sources.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
 import { keptLinks, ResumableUpload } from './unfinished/resumable-upload.ts'
-import { scopePrefix, UploadRecords } from './unfinished/upload-records.ts'
+import type { UploadRecords } from './unfinished/upload-records.ts'
+import { scopePrefix } from './unfinished/upload-records.ts'
 import { type Meter, stallTimeout, type UploadQuotas } from './upload-quota.ts'
 
 /** The number of names whose last version is remembered. The next version of any other name starts a new line. */

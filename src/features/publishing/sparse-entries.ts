@@ -5,11 +5,10 @@ import * as raw from 'multiformats/codecs/raw'
 import { create } from 'multiformats/hashes/digest'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
-import type { Linked } from '../../content/adder/directory.ts'
-import type { KnownLeaf } from '../../content/adder/file-import.ts'
+import type { KnownLeaf, Linked } from '../../content/adder/linked.ts'
 import { leavesMissing, sparseParts } from '../../content/versions/sparse-file.ts'
 import { sha256Code } from '../../model/blocks/denial.ts'
-import { ResumableUpload } from './unfinished/resumable-upload.ts'
+import type { ResumableUpload } from './unfinished/resumable-upload.ts'
 
 type FileEntry = Extract<AddEntry, { readonly kind: 'file' }>
 

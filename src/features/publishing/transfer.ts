@@ -8,10 +8,10 @@ import type { AdderComponents } from '../../content/adder/components.ts'
 import type { PutBlock } from '../../content/adder/directory.ts'
 import { SingleSink } from '../../content/adder/sinks/single-sink.ts'
 import type { PublishOptions } from '../../content/versions/names.ts'
-import { versionBlocks } from '../../content/versions/record.ts'
+import type { versionBlocks } from '../../content/versions/record.ts'
 import { fit } from '../../model/pin/fit.ts'
 import type { PinOptions } from '../../model/pin/pin.ts'
-import { ResumableUpload } from './unfinished/resumable-upload.ts'
+import type { ResumableUpload } from './unfinished/resumable-upload.ts'
 import { UploadRecords } from './unfinished/upload-records.ts'
 
 /** How long an interrupted upload waits for its holders to store the blocks that have arrived, in ms. */

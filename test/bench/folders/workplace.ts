@@ -38,7 +38,7 @@ export async function openWorkplace (programs?: string) {
     secret: randomBytes(32).toString('hex'),
     ipfs: 'helia',
     program: programPath('ipfs-cluster-service', programs),
-    env: { CLUSTER_GATEWAY_HTTPLISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' }
+    env: { CLUSTER_GATEWAY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' }
   })
   stack.defer(peer.remove)
   stack.defer(peer.stop)

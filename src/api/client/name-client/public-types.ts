@@ -4,6 +4,7 @@ export type { NameCipher, NameKey } from '../../../content/encryption/hidden-nam
 export type {
   Ancestry,
   AttributeSettings,
+  NameChunker,
   NameHeads,
   Names,
   NameSettings,
@@ -21,7 +22,7 @@ export type {
   UnsharedVersion,
   VersionRecord
 } from '../../../content/versions/names.ts'
-export type { PublishCallOptions } from '../names.ts'
+export type { PublishCallOptions } from '../publish-options.ts'
 export type { UploadEntries } from '../requests/upload.ts'
 export type { NameContent } from './content.ts'
 export type { NamePublishOptions } from './encrypted-source.ts'

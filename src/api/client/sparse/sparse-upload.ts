@@ -1,7 +1,9 @@
 /** Publishes without sending the blocks that the current version or an unfinished upload already has. */
 import { bytesToHex } from '@noble/hashes/utils.js'
 import { bufferUpTo } from '../../../base/async/buffer-up-to.ts'
+import { withTimeout } from '../../../base/async/signals.ts'
 import { toArray } from '../../../base/async/to-array.ts'
+import { systemClock } from '../../../base/component.ts'
 import { concat } from '../../../base/encoding/bytes.ts'
 import { errorCodeOf } from '../../../base/error-codes.ts'
 import { minChunkSize } from '../../../content/adder/chunkers/buzhash.ts'
@@ -12,8 +14,8 @@ import { namesApi } from '../../definitions/names.ts'
 import type { Content, UploadEntry } from '../../multipart/writer.ts'
 import { sizeOf } from '../add-input.ts'
 import { clientOf } from '../client-of.ts'
-import { JsonClient } from '../json-client.ts'
-import type { PublishCallOptions } from '../names.ts'
+import type { JsonClient } from '../json-client.ts'
+import type { PublishCallOptions } from '../publish-options.ts'
 import type { OnUpload } from '../requests/counted-body.ts'
 import { newRequestId } from '../requests/request-id.ts'
 import { checkReadable, type UploadEntries } from '../requests/upload.ts'
@@ -159,8 +161,9 @@ export async function publishSparse (
     } catch (error) {
       const isTimeout = signal?.reason instanceof Error && signal.reason.name === 'TimeoutError'
       if (isSupported && signal?.aborted === true && !isTimeout && keepsOnAbort?.() !== true) {
-        await clientOf(namesApi, client, { signal: AbortSignal.timeout(cancelTimeout) }).nameCancel({ name, request })
-          .catch(() => {})
+        await withTimeout(systemClock, cancelTimeout, {}, async (limit) => {
+          await clientOf(namesApi, client, limit).nameCancel({ name, request })
+        }).catch(() => {})
       }
       const isOutdated = error instanceof HeadsChangedError && first.kind === 'file' && replaces === undefined
       const needsMore = errorCodeOf(error) === 'leaves_missing' || (isOutdated && count === 1)

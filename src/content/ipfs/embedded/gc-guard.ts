@@ -3,7 +3,7 @@
  * collection run concurrently. Blocks are remembered by fingerprint, so an unneeded block may rarely be kept until a
  * restart. A needed block is always kept.
  */
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
 
 export interface Protection {

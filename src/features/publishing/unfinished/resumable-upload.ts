@@ -5,13 +5,14 @@ import { bytesToHex } from '@noble/hashes/utils.js'
 import type { AbortOptions } from '../../../base/component.ts'
 import { peerIdOfText } from '../../../base/encoding/parse-address.ts'
 import type { EditorContext } from '../../../cluster/components.ts'
-import type { Linked } from '../../../content/adder/directory.ts'
+import type { Linked } from '../../../content/adder/linked.ts'
 import { blockOf } from '../../../content/versions/record.ts'
 import { leavesMissing } from '../../../content/versions/sparse-file.ts'
 import type { Block } from '../../../model/blocks/connector.ts'
 import { timedCall } from '../../../network/rpc/timed-call.ts'
 import { maxLeaves } from '../earlier-leaves.ts'
-import { type UploadList, UploadRecords } from './upload-records.ts'
+import type { UploadRecords } from './upload-records.ts'
+import { type UploadList } from './upload-records.ts'
 
 /** A list is saved once it has this many links or bytes. A crash loses at most the list that is still open. */
 const [maxLinks, maxListed] = [1024, 8 * 2 ** 20]

@@ -4,7 +4,7 @@
  */
 import * as dagPb from '@ipld/dag-pb'
 import { bytesToHex } from '@noble/hashes/utils.js'
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import { concat } from '../../../base/encoding/bytes.ts'
 import { percentDecode } from '../../../base/encoding/file-names.ts'

@@ -3,12 +3,13 @@
  * up all of their blocks again. That evidence ends with any deletion or damage, and after a day.
  */
 import * as dagPb from '@ipld/dag-pb'
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { type Clock, monotonicTime } from '../../../../base/component.ts'
 import { nodeOf, type WalkOptions } from '../../dag/dag-walk.ts'
 import { FinishedNodes } from '../../dag/finished-nodes.ts'
-import { GcGuard, type Protection } from '../gc-guard.ts'
-import { PinCheck } from './pin-check.ts'
+import type { GcGuard } from '../gc-guard.ts'
+import { type Protection } from '../gc-guard.ts'
+import type { PinCheck } from './pin-check.ts'
 
 const lifetime = 86_400_000
 /** A smaller DAG is walked quickly enough. */
