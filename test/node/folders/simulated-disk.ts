@@ -35,10 +35,12 @@ function contentOf (path: string): string | undefined {
   return stats?.isFile() === true ? `${stats.ino} ${stats.birthtimeMs} ${readFileSync(path, 'utf8')}` : undefined
 }
 
-export async function flushEntries (paths: readonly string[]): Promise<void> {
+export async function flushContents (paths: Iterable<string>): Promise<void> {
   if (power.isOff) throw new Error('the power is off')
   for (const path of paths) flushed.add(contentOf(resolveCase(path)) ?? '')
 }
+
+export const flushEntries = flushContents
 
 /** Empties those of these files that were not flushed, as ext4 does with new files. */
 export function cutPower (paths: readonly string[]): void {

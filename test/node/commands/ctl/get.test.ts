@@ -65,6 +65,7 @@ afterEach(() => {
 const systemError = (code: string): Error => Object.assign(new Error(code), { code })
 function failCalls (call: 'chmod' | 'symlink', code: string): void {
   vi.spyOn(fs.promises, call).mockRejectedValue(systemError(code))
+  vi.spyOn(fs, `${call}Sync`).mockThrow(systemError(code))
   syncBuiltinESMExports()
 }
 

@@ -82,6 +82,15 @@ test('deny finds the file behind each kind of URL, and only an admin lifts it', 
   expect(await statusOf(`${url}/name/site:blog.test/moved.html`)).toBe(200)
 })
 
+test('a denied file is also refused with the chunker of another name', async () => {
+  const { admin, run, succeed, write } = await setUp()
+  const content = 'forbidden '.repeat(100_000)
+  await admin.names.publish('fixed', [{ kind: 'file', path: 'bad', content }])
+  await succeed('deny', 'fixed/bad')
+  const { code, stderr } = await run('publish', await write('copy', { bad: content }), '--name', 'copy')
+  expect([code, stderr]).toEqual([1, expect.stringContaining('denied')])
+})
+
 test('an edit cannot make the files of a denied folder public again', async () => {
   const { url, run, succeed, write } = await setUp()
   await write('album/bad', { a: 'one' })
