@@ -88,7 +88,7 @@ test('a denied file is also refused with the chunker of another name', async () 
   await admin.names.publish('fixed', [{ kind: 'file', path: 'bad', content }])
   await succeed('deny', 'fixed/bad')
   const { code, stderr } = await run('publish', await write('copy', { bad: content }), '--name', 'copy')
-  expect([code, stderr]).toEqual([1, expect.stringContaining('denied')])
+  expect([code, stderr]).toEqual([2, expect.stringContaining('denied')])
 })
 
 test('an edit cannot make the files of a denied folder public again', async () => {
