@@ -12,7 +12,7 @@ import { readInvitation } from '../../node/commands/service/join/invitation-text
 import { decodeRecovery, encodeRecovery } from '../../node/features/access/recovery/recovery-file.ts'
 import { decodeAbsent, encodeAbsent } from '../../node/features/backup/absent-record.ts'
 import { decodeIndex } from '../../node/features/backup/car-index.ts'
-import { decodeFileCache } from '../../node/folders/send/file-cache.ts'
+import { decodeFileCache } from '../../node/folders/record/file-cache.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
 import { decodeCounterName } from '../../node/ipfs/disks/counter.ts'
 import { decodeDiskList, decodeDiskReport } from '../../node/ipfs/store/disk-list.ts'

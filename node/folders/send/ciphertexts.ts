@@ -16,8 +16,8 @@ import type { ClientContext } from '../../client/context.ts'
 import { rootOf } from '../../client/versions.ts'
 import { digestOfFile, FileError, type Found, statOf } from '../disk/files.ts'
 import { modeAt } from '../disk/modes.ts'
+import type { FileCache } from '../record/file-cache.ts'
 import type { LocalContent } from './content.ts'
-import type { FileCache } from './file-cache.ts'
 import { matchesMetadata, storedMetadata } from './kept-entries.ts'
 
 export interface EncryptedSource {

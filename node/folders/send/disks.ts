@@ -4,7 +4,7 @@ import { parentOf } from '../../../src/content/ipfs/dag/path-below.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
-import { lacksChangeTime } from './file-cache.ts'
+import { lacksChangeTime } from '../record/file-cache.ts'
 
 export class Disks {
   /** The device of each folder, by its relative path. */

@@ -18,8 +18,8 @@ import { versionsOf } from '../../../src/model/blocks/block.ts'
 import type { ClientContext } from '../../client/context.ts'
 import { FileError, type Totals } from '../disk/files.ts'
 import { isSameFile } from '../disk/same-file.ts'
+import type { FileCache } from '../record/file-cache.ts'
 import type { LocalContent } from './content.ts'
-import type { FileCache } from './file-cache.ts'
 
 export interface Comparison {
   readonly content: LocalContent

@@ -14,8 +14,8 @@ import { writeAtomic } from '../../system/files.ts'
 import type { Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
 import { holdsKeyOf, identitiesAt } from '../disk/private-keys.ts'
+import { stampOf } from '../record/file-cache.ts'
 import { withChecksum, withoutChecksum } from '../record/places.ts'
-import { stampOf } from './file-cache.ts'
 
 /** Returns the text under which an answer about a file is cached, or undefined if the file has changed too recently. */
 function questionOf (topic: string, { relative }: Found, stats: BigIntStats | undefined): string | undefined {

@@ -4,7 +4,7 @@ import type { BigIntStats } from 'node:fs'
 import { join } from 'node:path'
 import { fileError, type Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
-import { stateIn, stateOf } from './file-cache.ts'
+import { stateIn, stateOf } from '../record/file-cache.ts'
 
 export const beingWritten = 'it is being written'
 

@@ -6,9 +6,9 @@ import { note } from '../../client/notes.ts'
 import { UsageError } from '../../system/usage-error.ts'
 import type { Found, Totals } from '../disk/files.ts'
 import { listedPath, type LocalWalk, type SourceScope, type WalkPolicy } from '../disk/local-walk.ts'
+import { stampOf } from '../record/file-cache.ts'
 import { LocalContent, type UseRules } from './content.ts'
 import { Disks } from './disks.ts'
-import { stampOf } from './file-cache.ts'
 import { KeySearch } from './key-search.ts'
 
 export interface SourceOptions {

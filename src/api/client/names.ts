@@ -115,19 +115,15 @@ async function requireCalendar (
 
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
-  const sendTo = (name: string): SendUpload => async (given, { nameCipher, ...all }, isSparse) => {
+  const sendTo = (name: string): SendUpload => async (source, { nameCipher, ...all }, isSparse) => {
     if (nameCipher !== undefined) {
-      return await sendTo(name)(hiddenSource(given, nameCipher), { ...all, nameKey: nameCipher.key }, isSparse)
+      return await sendTo(name)(hiddenSource(source, nameCipher), { ...all, nameKey: nameCipher.key }, isSparse)
         .catch((error: unknown) => {
           throw withPlainNames(nameCipher, error)
         })
     }
-    const { signal, onUpload, isPlainName, ...options } = all
+    const { signal, onUpload, ...options } = all
     const isEncrypted = options.recipientsHash !== undefined
-    // An upload token may require encryption, which only the check reveals.
-    const source = isPlainName === true && !isEncrypted && !name.startsWith(usersPrefix)
-      ? given
-      : await checkedSource(client, parseName(name), given, { ...options, signal })
     const kind = source.kind === 'path' ? undefined : hasMoves(source) ? 'move' : source.kind
     const input = {
       ...options,
@@ -201,8 +197,14 @@ export function nameCalls (client: JsonClient): NameCalls {
   return {
     list: (options) => routes(options).names({ prefix: options?.prefix }),
     get: async (name, options) => await getName(client, name, { signal: options?.signal }),
-    publish: async (name, source, options = {}) =>
-      await publishSparse(client, parseName(name), source, options, sendTo(name)),
+    publish: async (name, given, { isPlainName, ...options } = {}) => {
+      const nameKey = options.nameCipher?.key ?? options.nameKey
+      // An upload token may require encryption, which only the check reveals.
+      const source = isPlainName === true && options.recipientsHash === undefined && !name.startsWith(usersPrefix)
+        ? given
+        : await checkedSource(client, parseName(name), given, { ...options, nameKey })
+      return await publishSparse(client, parseName(name), source, options, sendTo(name))
+    },
     remove: async (name, options) => {
       // Reject an empty `version`. It would be omitted from the query, and the request would then remove every version.
       if (options?.version === '') throw nameNotFound(name, '')

@@ -6,8 +6,9 @@ import { chunksOf } from '../../../base/async/stream-chunks.ts'
 import { concat } from '../../../base/encoding/bytes.ts'
 import { buzhash, minChunkSize } from '../../../content/adder/chunkers/buzhash.ts'
 import type { NameChunker } from '../../../content/versions/names.ts'
-import { maxPartBytes, partHeader, type SparsePart } from '../../../content/versions/sparse-file.ts'
+import { hashBytes, maxPartBytes, partHeader, type SparsePart } from '../../../content/versions/sparse-file.ts'
 import type { Content } from '../../multipart/writer.ts'
+import { DerivedContent } from '../requests/upload.ts'
 
 export async function* contentChunks (content: Content): AsyncGenerator<Uint8Array> {
   if (content instanceof Uint8Array) yield content
@@ -77,14 +78,25 @@ function* bytesParts (content: Uint8Array | Blob): Generator<Uint8Array | Blob> 
   }
 }
 
+const derivedPartBytes = 2 ** 16
+
 /** Returns a whole ciphertext in the sparse form, followed by the tag that `tagOf` returns once it has been read. */
 export async function taggedContent (content: Content, tagOf: () => Promise<Uint8Array | undefined>): Promise<Content> {
   const end = async (): Promise<readonly Uint8Array[]> => await tagOf().then((tag) => tag ? [hashPart('tag', tag)] : [])
   if (content instanceof Uint8Array || content instanceof Blob) return joined([...bytesParts(content), ...await end()])
-  return (async function* () {
-    for await (const chunk of content) yield* bytesParts(chunk) as Generator<Uint8Array>
+  async function* parts (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) yield* bytesParts(chunk) as Generator<Uint8Array>
     yield* await end()
-  })()
+  }
+  if (!(content instanceof DerivedContent)) return parts(content)
+  // Parts of equal length keep the size of the request known, which the progress needs. Such content always has a tag.
+  const headers = Math.ceil(content.size / derivedPartBytes) * partHeader('bytes', 0).length
+  const size = content.size + headers + hashPart('tag', new Uint8Array(hashBytes)).length
+  return new DerivedContent(
+    content.original,
+    size,
+    () => parts(fixedSize({ chunkSize: derivedPartBytes })(content))
+  )
 }
 
 /** Returns a hash of a file. It hashes pieces, because browsers cannot hash a stream natively. */

@@ -73,7 +73,7 @@ it('backs up the files of a folder with one request', async () => {
   const source = await start()
   await source.add(100, 100, { wrapWithDirectory: true })
   expect((await source.ctl('backup', source.folder)).code).toBe(0)
-  expect(source.requests).toEqual(['pinBlock', 'pinBlocks'])
+  expect(source.requests).toEqual(['pinBlocks', 'pinBlocks'])
 })
 
 it('limits the bytes of a batch, and batches only files with the same number of copies', async () => {

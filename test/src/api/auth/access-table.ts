@@ -80,10 +80,10 @@ export const restTable: readonly Row[] = [
   row(
     [...readers, ...uploaders],
     `
-    GET /names, GET /names/:name, GET /names/:name/content, GET /names/:name/content/:path, GET /names/:name/block,
-    POST /names/:name/blocks
+    GET /names, GET /names/:name, GET /names/:name/content, GET /names/:name/content/:path, GET /names/:name/block
   `
   ),
+  row([...readers, ...uploaders].filter((caller) => caller !== 'open: local page'), 'POST /names/:name/blocks'),
   // The account of an upload token. The other callers get 400, because they have none.
   row([...open, 'open: local page', ...users, ...uploaders], 'GET /account, GET /account/files'),
   row([...open, ...users, ...uploaders], 'POST /account/erase'),

@@ -40,8 +40,14 @@ async function setUp (store = new MemoryStore()) {
     records.set(record.id, record)
     const headers = new Headers({ authorization: `Bearer ${token}` })
     // Unlike `fetch`, this does not normalize the path.
-    const send = async (method: string, path: string): Promise<Response> =>
-      (await api.fetch({ method, url: `http://x${path}`, headers, body: null, signal: new AbortController().signal }))
+    const send = async (method: string, path: string, json?: object): Promise<Response> =>
+      (await api.fetch({
+        method,
+        url: `http://x${path}`,
+        headers,
+        body: json ? each([new TextEncoder().encode(JSON.stringify(json))]) : null,
+        signal: new AbortController().signal
+      }))
         .response
     return { ...new ClusterClient({ transport, credentials: { token } }).names, send }
   }
@@ -61,7 +67,11 @@ test("other users' names look the same whether or not they exist", async () => {
   for (const [method, pattern] of nameRoutes.filter(([, path]) => path.includes(':name'))) {
     const responseFor = async (name: string) => {
       const path = pattern.replace(':name', encodeURIComponent(name)).replace(/:path.*/, 'x')
-      const response = await ana.send(method, `${path}?path=${version.content}&replaces=none`)
+      const response = await ana.send(
+        method,
+        `${path}?path=${version.content}&replaces=none`,
+        pattern.endsWith('/blocks') ? { links: ['0'] } : undefined
+      )
       return [response.status, await response.text()]
     }
     // An upload token cannot read the progress of any name.

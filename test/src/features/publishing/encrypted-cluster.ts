@@ -8,6 +8,7 @@ import type { Grant } from '../../../../src/api/auth/tokens.ts'
 import { JsonClient, localTransport, type Transport } from '../../../../src/api/client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
+import type { RestRoute } from '../../../../src/api/routes/route.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { ageHeader, hashRecipients } from '../../../../src/content/encryption/cipher.ts'
 import { paddedBytes, tagBytes } from '../../../../src/content/encryption/hidden-names.ts'
@@ -74,8 +75,15 @@ export async function setUp (options?: MemberOptions) {
     return await server.connector.blockGetLocal(block?.cid as CID) !== undefined
   }
   const rest = (token?: Omit<Grant, 'owner'>) => {
-    const target = token === undefined ? server.peer : scopedCluster(server.peer, { owner: 'ann', ...token })
-    const transport = vi.fn<Transport>(localTransport(createApi(target, { routes: nameRoutes })))
+    const grant = token && { owner: 'ann', ...token }
+    const target = grant === undefined ? server.peer : scopedCluster(server.peer, grant)
+    const routes = nameRoutes.map(([method, path, handler, operation]): RestRoute => [
+      method,
+      path,
+      async (context, ...rest) => await handler({ ...context, grant }, ...rest),
+      operation
+    ])
+    const transport = vi.fn<Transport>(localTransport(createApi(target, { routes })))
     return { transport, calls: nameCalls(new JsonClient({ transport })) }
   }
   return { cluster, server, tab, names, run, publish, refusal, state, conflict, hasPlaintext, rest }

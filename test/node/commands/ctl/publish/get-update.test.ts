@@ -44,14 +44,23 @@ async function setUp () {
     const result = await all.run('get', '--update', '-o', out, ...args)
     return { ...result, lines: result.stdout.split('\n').filter((line) => line !== '').toSorted() }
   }
-  /** Calls `act` whenever the server is asked for the content of a CID or path. */
+  /** Calls `act` whenever the server is asked for a block, or for the content of a CID or path. Returns a function that ends this. */
   const onContent = (act: (path: string) => unknown) => {
     const peer = all.peer as ClusterPeer
     const content = peer.content.bind(peer)
-    return vi.spyOn(peer, 'content').mockImplementation(async (path, options) => {
-      await act(path.toString())
-      return await content(path, options)
-    })
+    const backup = peer.backup ?? expect.unreachable()
+    const block = backup.block.bind(backup)
+    const spies = [
+      vi.spyOn(peer, 'content').mockImplementation(async (path, options) => {
+        await act(path.toString())
+        return await content(path, options)
+      }),
+      vi.spyOn(backup, 'block').mockImplementation(async (root, cid, options) => {
+        await act(`/ipfs/${cid}`)
+        return await block(root, cid, options)
+      })
+    ]
+    return () => spies.forEach((spy) => spy.mockRestore())
   }
   const cidOf = async (text: string): Promise<string> => {
     return CID.createV1(0x55, await sha256.digest(Buffer.from(text))).toString()
@@ -85,13 +94,13 @@ it('replaces stored content, keeps local changes and extra files, and previews t
 })
 
 it('compares the bytes of a CID or a pin with another layout, and fetches only what differs', async () => {
-  const { succeed, write, update, folder, at, onContent } = await setUp()
+  const { succeed, write, update, folder, at, peer } = await setUp()
   const add = async (...flags: string[]) => (await succeed('add', '-r', '-Q', '--name', 'pin', ...flags, folder)).trim()
   await write({ large: 'abcdefg'.repeat(300), small: 'one' })
   await update(await add())
   await write({ small: 'two' })
   const cid = await add('--cid-version', '0', '--chunker', 'size-100', '--layout', 'trickle')
-  const requests = onContent(() => {})
+  const requests = vi.spyOn(peer as ClusterPeer, 'content')
   expect(await update(cid)).toMatchObject({ ...failure('1 unchanged, 1 kept'), lines: [] })
   expect(new Set(requests.mock.calls.map(([path]) => path))).toEqual(new Set([`/ipfs/${cid}`]))
   expect(await update(`pin@${cid.slice(-6)}`)).toMatchObject({ code: 0, lines: ['replaced small'] })
@@ -146,7 +155,7 @@ it('keeps a file that it cannot read, or whose version is unreadable', async () 
   await update('docs')
   await publish({ a: 'two' })
   onContent((path) => {
-    if (path.includes(version.cid)) throw new Error('lost')
+    if (path.includes(version.cid) || path.includes(version.content)) throw new Error('lost')
   })
   expect(await update('docs')).toMatchObject(failure(`${version.cid} cannot be read`))
   vi.spyOn(fs.promises, 'open').mockRejectedValue(Object.assign(new Error('denied'), { code: 'EACCES' }))
@@ -155,10 +164,11 @@ it('keeps a file that it cannot read, or whose version is unreadable', async () 
   expect(filesIn(out)).toEqual({ a: 'one' })
 })
 
-it.runIf(fs.existsSync('/dev/full'))('explains a full disk', async () => {
+it.runIf(fs.existsSync('/dev/full')).each([1, 1e6])('explains a full disk for a file of %i bytes', async (size) => {
   const { publish, update } = await setUp()
-  await publish({ a: 'one' })
-  const { createWriteStream } = fs
+  await publish({ a: 'x'.repeat(size) })
+  const { createWriteStream, writeFileSync: write } = fs
+  vi.spyOn(fs, 'writeFileSync').mockImplementation((_, data) => write('/dev/full', data))
   vi.spyOn(fs, 'createWriteStream').mockImplementation(() => createWriteStream('/dev/full'))
   syncBuiltinESMExports()
   expect(await update('docs')).toMatchObject(failure('error: write: no space left on the local disk. Free some space'))
@@ -168,11 +178,11 @@ it('continues an interrupted download, and removes only the temporary files of e
   const { publish, run, update, parent, out, onContent, cidOf } = await setUp()
   await publish({ a: 'one', b: 'two' })
   const lost = await cidOf('two')
-  const requests = onContent((path) => {
+  const stopFailing = onContent((path) => {
     if (path.includes(lost)) throw new Error('lost')
   })
   expect((await run('get', 'docs', '-o', out)).stderr).toContain('repeat the command with --update')
-  requests.mockRestore()
+  stopFailing()
   const partial = join(parent, readdirSync(parent)[0] ?? '')
   const temporary = (pid: number): string => basename(partialPathIn('')).replace(`${process.pid}`, `${pid}`)
   const [ended, running] = [temporary(spawnSync(process.execPath, ['-v']).pid), temporary(process.ppid)]

@@ -18,7 +18,7 @@ import { writeAtomic } from '../../system/files.ts'
 import { type Found } from '../disk/files.ts'
 import { statsOf } from '../disk/inspect.ts'
 import { cacheMarker } from '../disk/own-folders.ts'
-import { sha256, withChecksum, withoutChecksum } from '../record/places.ts'
+import { sha256, withChecksum, withoutChecksum } from './places.ts'
 
 /**
  * A file that changed less than this many ms ago is not cached. A second change might leave its timestamps the same:
