@@ -19,7 +19,7 @@ export const uploadDecoders: readonly Decoder[] = [
   },
   {
     name: 'upload-list',
-    errors: ['DecodeError'],
+    errors: ['DecodeError', 'InvalidValueError'],
     seeds: () => [concat([header, list.bytes])],
     decode: (bytes) => decodeUploadList(`/${list.cid}`, bytes)
   }

@@ -52,7 +52,7 @@ export const scopePrefix = (
   { caller, recipientsHash = '', share = false, allowKeys = false }: UploadScope
 ): string => `${callerPrefix(name, caller)}${shortHash([recipientsHash, share, allowKeys])}/`
 
-/** Throws DecodeError if the record is damaged. */
+/** Throws if the record is damaged. */
 export function decodeUploadList (key: string, value: Uint8Array): UploadList {
   const end = value.indexOf(0x0a)
   const header = headerJson.decode(parseJson(new TextDecoder().decode(value.subarray(0, end))), 'the upload')

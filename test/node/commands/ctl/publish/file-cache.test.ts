@@ -20,11 +20,15 @@ async function open (age = 70_000) {
     for (const spy of [clock, opens]) spy.mockRestore()
     syncBuiltinESMExports()
   })
-  /** Runs `work`, and adds the paths that it has opened below the published folder to its result. */
+  /** Runs `work`, and adds the files that it has opened below the published folder to its result. */
   const watch = async <T>(work: () => Promise<T>): Promise<T & { readonly read: readonly string[] }> => {
     opens.mockClear()
     const result = await work()
-    const paths = opens.mock.calls.map(([path]) => relative(opened.folder, String(path)))
+    // A folder is opened only to be flushed.
+    const paths = opens.mock.calls.filter(([path]) =>
+      fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true
+    )
+      .map(([path]) => relative(opened.folder, String(path)))
     return { ...result, read: [...new Set(paths.filter((path) => !path.startsWith('..')))].sort() }
   }
   const publish = async (...args: Parameters<typeof opened.publish>) => await watch(() => opened.publish(...args))
